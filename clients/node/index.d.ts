@@ -354,7 +354,7 @@ type NoInference<T> = [T][T extends unknown ? 0 : never]
 export interface ChangeStream<K = Buffer, V = Buffer> extends AsyncGenerator<Change<K, V>, void, unknown> {
   /**
    * The resume point: the stream has yielded all its changes up to this sequence. It also advances with writes
-   * to other keys. So store it after a `wait` without a change, or else a quiet stream cannot resume once its
+   * to other keys. So store it from time to time, or else a quiet stream cannot resume once its
    * last change is older than the retention.
    */
   readonly sequence: number

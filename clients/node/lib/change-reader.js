@@ -26,6 +26,7 @@ class ChangeReader {
   #page = { changes: [] }
   #taken = 0 // How many changes of the page the program has.
   #timer
+  #hasExpired = false
   #isStopped = false
   #error // Why it has stopped, unless the program has ended the stream.
   #endStep
@@ -75,15 +76,20 @@ class ChangeReader {
   // Resolves to false at the end of the stream.
   async fetch () {
     if (this.#isStopped || (this.#page.isLast && !this.waits)) return false
-    const reading = this.#native.next()
+    this.#hasExpired = false
     if (this.waits && this.#wait < Infinity) this.#endWaitAfter(this.#wait)
-    const page = await this.#step(reading)
+    let page
+    do {
+      const reading = this.#native.next()
+      if (this.#hasExpired) this.#native.endWait()
+      page = await this.#step(reading)
+      if (this.#error) throw this.#error
+      if (this.#isStopped) return false
+      if (page.changes.length === 0) this.#sequence = page.sequence
+    } while (page.changes.length === 0 && !page.isLast)
     clearTimeout(this.#timer)
-    if (this.#error) throw this.#error
-    if (this.#isStopped) return false
     this.#page = page
     this.#taken = 0
-    if (page.changes.length === 0) this.#sequence = page.sequence
     return page.changes.length > 0
   }
 
@@ -116,8 +122,13 @@ class ChangeReader {
   }
 
   #endWaitAfter (delay) {
-    const end = () => delay > DELAY_MAX ? this.#endWaitAfter(delay - DELAY_MAX) : this.#native.endWait()
+    const end = () => delay > DELAY_MAX ? this.#endWaitAfter(delay - DELAY_MAX) : this.#endWait()
     this.#timer = setTimeout(end, Math.min(delay, DELAY_MAX))
+  }
+
+  #endWait () {
+    this.#hasExpired = true
+    this.#native.endWait()
   }
 }
 

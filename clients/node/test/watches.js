@@ -43,6 +43,18 @@ function testWatches (open, locationOf) {
     }
   })
 
+  test('the sequence advances during a wait without a limit', async function (t) {
+    const db = await open(t, RETAINED)
+    const start = await sequenceOf(db)
+    const stream = db.changesSince(start, { prefix: 'quiet', wait: Infinity })
+    const first = stream.next()
+    await db.put('other', '')
+    while (stream.sequence === start) await settle(db)
+    await db.put('quiet', '')
+    t.is((await first).value.key, 'quiet')
+    await stream.close()
+  })
+
   test('a stream waits for changes, and its sequence skips only those of other keys', async function (t) {
     const db = await open(t, RETAINED)
     const orders = await db.keyspace('orders')

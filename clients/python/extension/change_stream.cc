@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -102,7 +103,7 @@ class HeldChangeStream {
       }
       throw;
     }
-    sequence_ = std::max(sequence_, step.sequence);
+    sequence_ = std::max(sequence_.load(), step.sequence);
     if (!change) {
       throw py::stop_iteration();
     }
@@ -124,9 +125,12 @@ class HeldChangeStream {
     std::uint64_t sequence = 0;
   };
 
-  static Result<void> Read(const ChangeStream& stream, Step& step) {
-    const Result<std::optional<Change>> next =
-        ChangeReader::Of(stream).Next(&ReleasedGil::IsInterrupted);
+  // The resume point also advances during a wait, which may never end with a change.
+  Result<void> Read(const ChangeStream& stream, Step& step) {
+    const Result<std::optional<Change>> next = ChangeReader::Of(stream).Next([&] {
+      sequence_ = stream.sequence();
+      return ReleasedGil::IsInterrupted();
+    });
     if (!next) {
       return next.error();
     }
@@ -140,7 +144,7 @@ class HeldChangeStream {
   std::shared_ptr<Held<Synchronized<ChangeStream>>> stream_;
   const ChangeReader* reader_;    // Valid until the stream is released.
   std::deque<Step> interrupted_;  // Read, but not given to the program.
-  std::uint64_t sequence_;
+  std::atomic<std::uint64_t> sequence_;
 };
 
 class AsyncChangeStream {
@@ -193,7 +197,7 @@ void DefineChangeStreams(py::module_& module, DatabaseClass& database, AsyncSour
       "changes_since",
       [](const Database& self, std::uint64_t sequence, const py::object& prefix,
          const py::object& wait) {
-        return HeldChangeStream(self, sequence, ChangeOptionsOf(prefix, wait));
+        return std::make_unique<HeldChangeStream>(self, sequence, ChangeOptionsOf(prefix, wait));
       },
       py::arg("sequence") = 0, py::kw_only(), py::arg("prefix") = py::none(),
       py::arg("wait") = py::none());

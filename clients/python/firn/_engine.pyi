@@ -443,7 +443,7 @@ class ChangeStream(Iterator[Change]):
         """The stream has yielded all its changes up to this sequence. Pass it to
         `Database.changes_since` to resume, also after a close.
 
-        It also advances with writes to other keys. So store it after a wait without a change, or
+        It also advances with writes to other keys. So store it from time to time, or
         else a quiet stream cannot resume once its last change is older than the retention.
         """
     def close(self) -> None:

@@ -16,7 +16,7 @@ import firn
 import misuse_test
 from aio_test import cancel, listed
 from remote_test import Node, interrupt, url_of
-from waiting import SECONDS_MAX, until_async
+from waiting import SECONDS_MAX, until, until_async
 
 BRIEF = 0.001
 
@@ -154,6 +154,26 @@ async def test_an_asynchronous_stream_waits_and_tells_its_sequence(location: str
             assert stream.sequence == await latest_of(database)
         with pytest.raises(firn.Closed, match="change stream was closed"):
             await anext(stream)
+
+
+async def test_the_sequence_advances_during_a_wait_without_a_limit(location: str) -> None:
+    async with firn.aio.open(location, change_retention=3600) as database:
+        start = await latest_of(database)
+        async with database.changes_since(start, prefix="quiet", wait=math.inf) as stream:
+            step = asyncio.ensure_future(anext(stream))
+            await database.put("other", "")
+            await until_async(lambda: stream.sequence > start, "progress")
+            await database.put("quiet", "")
+            assert (await step).key == b"quiet"
+
+
+def test_the_sequence_advances_during_a_blocking_wait(database: firn.Database) -> None:
+    start = latest(database)
+    with (concurrent.futures.ThreadPoolExecutor() as pool,
+          database.changes_since(start, prefix="quiet", wait=math.inf) as stream):
+        pool.submit(next, stream)
+        database["other"] = ""
+        until(lambda: stream.sequence > start, "progress")
 
 
 async def test_cancelled_and_concurrent_steps_lose_no_change(location: str) -> None:

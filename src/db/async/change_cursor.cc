@@ -31,7 +31,7 @@ ChangeCursor::ChangeCursor(Handle database, std::uint64_t sequence,
                            std::optional<ChangeOptions> options)
     : database_(std::move(database)),
       is_remote_(database_->is_remote()),
-      start_(sequence),
+      sequence_(sequence),
       options_(std::move(options)) {}
 
 Task<ChangeBatch> ChangeCursor::Read(const std::shared_ptr<ChangeCursor>& self) {
@@ -61,7 +61,8 @@ JobKind ChangeCursor::threads() const {
 
 Task<void> ChangeCursor::Open() {
   const auto open = [this] {
-    return options_ ? database_->ChangesSince(start_, *options_) : database_->ChangesSince(start_);
+    return options_ ? database_->ChangesSince(sequence_, *options_)
+                    : database_->ChangesSince(sequence_);
   };
   Task<ChangeStream> opening = is_remote_ ? ReadyTask(open()) : Offload(threads(), open);
   FIRN_CO_TRY_ASSIGN(stream_, co_await opening);
@@ -90,7 +91,12 @@ Task<ChangeBatch> ChangeCursor::ReadInTurn(std::shared_ptr<ChangeCursor> self,
     Task<ChangeBatch> taking = self->is_remote_ && self->waits() ? ReadyTask(self->TakeChanges())
                                                                  : Offload(self->threads(), take);
     FIRN_CO_TRY_ASSIGN(ChangeBatch batch, co_await taking);
-    if (!batch.changes.empty() || !self->waits() || (has_expired && reader.is_current())) {
+    const bool has_advanced = std::exchange(self->sequence_, batch.sequence) != batch.sequence;
+    if (!batch.changes.empty() || !self->waits()) {
+      co_return batch;
+    }
+    if ((has_expired || has_advanced) && reader.is_current()) {
+      batch.is_last = has_expired;
       co_return batch;
     }
     Wait wait(reader.signal());

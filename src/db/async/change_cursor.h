@@ -31,6 +31,8 @@ class ChangeCursor {
   // Returns the next changes. If the options have a wait, it waits for at least one, or until
   // EndWait. The changes before an error are valid. If the error lasts, the next read reports it.
   // A read that is cancelled either returns its changes, or has taken none.
+  //
+  // A batch without changes and without `is_last` only advances the sequence. The wait goes on.
   static Task<ChangeBatch> Read(const std::shared_ptr<ChangeCursor>& self);
   // The time of the reads so far is up. Each ends without a change, once the stream is current.
   void EndWait();
@@ -48,7 +50,7 @@ class ChangeCursor {
 
   Handle database_;  // Null once the stream is open.
   const bool is_remote_;
-  const std::uint64_t start_;
+  std::uint64_t sequence_;  // Of the last read.
   const std::optional<ChangeOptions> options_;
   const std::shared_ptr<Turns> turns_ = std::make_shared<Turns>();
   std::optional<ChangeStream> stream_;
