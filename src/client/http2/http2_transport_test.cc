@@ -634,7 +634,7 @@ TEST_F(Http2EventLoop, TheBackgroundThreadTakesOverFromOneThatIsBusyOrGone) {
 }
 
 TEST_F(Http2EventLoop, GetsTheSocketsBackFromTheBackgroundThread) {
-  auto slow = Send(Request("slow"), loop);
+  Send(Request("slow"), loop);
   peer.Await(NGHTTP2_DATA);
   clock->Advance(LoopVisits::kAbsenceMax);
   peer.Write(frames::Frame(NGHTTP2_PING, 0, 0, "12345678"));

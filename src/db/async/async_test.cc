@@ -431,8 +431,8 @@ class SlowConnection final : public remote::ScriptedConnection {
       std::ranges::move(std::exchange(connection->queued_, {}),
                         std::back_inserter(connection->sent_));
     }
-    void SendFromLoop(const std::shared_ptr<SocketWatcher>& watcher) override {
-      connection->watcher = watcher;
+    void SendFromLoop(const std::shared_ptr<SocketWatcher>& own) override {
+      connection->watcher = own;
       ++connection->visits;
       Send();
     }

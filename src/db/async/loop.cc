@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <forward_list>
+#include <iterator>
 #include <optional>
 
 #include "base/check.h"
@@ -167,10 +168,9 @@ void Loop::RunWoken() {
                            .answers = answers,
                            .ended_since_commit = ended_since_commit_}));
   // An exception or a nested turn may have left new calls here, which no later one may overtake.
-  const auto woken =
-      std::ranges::stable_partition(ready_, [this](CallId id) { return Find(id)->is_new_; });
-  deferred_.insert(deferred_.end(), woken.begin(), woken.end());
-  ready_.erase(woken.begin(), woken.end());
+  const auto is_woken = [this](CallId id) { return !Find(id)->is_new_; };
+  std::ranges::copy_if(ready_, std::back_inserter(deferred_), is_woken);
+  std::erase_if(ready_, is_woken);
 }
 
 void Loop::RunReady(std::size_t ends_max) {
