@@ -12,7 +12,7 @@ import pytest
 
 import firn
 from cluster import Loopback, Node as Member, running_cluster
-from connection_test import Node
+from connection_test import PASSWORD, Node
 from late_proxy import LateProxy
 from waiting import SECONDS_MAX, until
 
@@ -125,3 +125,27 @@ def test_a_forked_child_is_told_to_start_a_new_stream(node: Node) -> None:
         assert os.waitpid(child, 0)[1] == 0
         database["k"] = "3"
         assert values(stream, 2) == [b"2", b"3"]
+
+
+def test_an_expired_token_ends_a_stream_unless_its_handle_can_log_in() -> None:
+    with Node(etcd_token_ttl="2s") as node:
+        node.enable_users()
+        with (firn.open(node.url(f"firn://root:{PASSWORD}@"), change_retention=3600) as user,
+              watch(user) as lasting):
+            user["k"] = "1"
+            assert values(lasting, 1) == [b"1"]
+            with firn.open(f"{node.url()}&token={node.command('etcd token --user root')}") as other:
+                with pytest.raises(firn.InvalidArgument, match="token"):
+                    next(watch(other))
+            user["k"] = "2"
+            assert values(lasting, 1) == [b"2"]
+
+
+def test_the_error_without_a_retention_names_the_command_that_sets_one(node: Node) -> None:
+    with firn.open(node.url()) as database:
+        with pytest.raises(firn.NotFound, match="'firn flush --keep-changes 1h'"):
+            next(watch(database))
+        node.command("flush --keep-changes 1h")
+        stream = watch(database)
+        database["k"] = "1"
+        assert values(stream, 1) == [b"1"]

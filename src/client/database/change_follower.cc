@@ -27,7 +27,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kAnswerInterval{2'000};
 constexpr milliseconds kSilenceMax{5'000};
 // No further page is requested while the consumer has this much left to take.
-constexpr std::size_t kUntakenBytesMax = 1 << 20;
+constexpr std::size_t kUntakenBytesMax = 256 << 10;
 // A member without Follow gets long polls for this long, and may then have been upgraded.
 constexpr std::chrono::seconds kPollingTime{30};
 
@@ -124,6 +124,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
       return link_.transport().Send(std::move(outgoing),
                                     std::bind_front(&Follower::OnAttempt, this, std::move(done)));
     }
+    has_old_token_ = stream != nullptr;
     if (stream == nullptr) {
       endpoint_ = outgoing.endpoint;
       stream = link_.transport().Open(outgoing);
@@ -144,6 +145,10 @@ class Follower : public std::enable_shared_from_this<Follower> {
     attempt.endpoint = endpoint_;
     if (attempt.code != rpc::RpcCode::kOk) {
       DropStream();
+    }
+    // The stream's token has expired. This attempt may have a newer one, which needs no login.
+    if (attempt.code == rpc::RpcCode::kUnauthenticated && has_old_token_) {
+      return Send(outgoing, done);
     }
     if (!LacksMethod(attempt)) {
       return OnAttempt(done, std::move(attempt));
@@ -205,7 +210,9 @@ class Follower : public std::enable_shared_from_this<Follower> {
   ClusterLink& link_;
   const std::string scope_;
   const std::function<void()> wake_;
-  std::string endpoint_;  // Of the stream. Only the one attempt in flight uses it.
+  // Only the one attempt in flight uses these two, which are about its stream.
+  std::string endpoint_;
+  bool has_old_token_ = false;
 
   mutable Mutex mutex_;
   std::uint64_t revision_ FIRN_GUARDED_BY(mutex_);

@@ -44,12 +44,13 @@ bool WouldBlock(int number) { return number == EAGAIN || number == EINTR; }
 }  // namespace
 
 Channel::Channel(ChannelContext& context, const Target& target,
-                 std::chrono::milliseconds connect_timeout)
+                 std::chrono::milliseconds connect_timeout, bool is_lasting)
     : context_(context),
       host_(target.host),
       connect_timeout_(connect_timeout),
       dialer_(target, context.resolver, context.poller, std::min(connect_timeout, kDialTimeMax)),
-      session_({target.authority, *context.tls != nullptr, context.token}, context.ready),
+      session_({target.authority, *context.tls != nullptr, context.token, is_lasting},
+               context.ready),
       heard_at_(context.now) {}
 
 bool Channel::CheckUsable(Instant failed_at) {

@@ -36,7 +36,8 @@ struct ChannelContext {
 class Channel {
  public:
   // `connect_timeout` limits each round trip until the server's SETTINGS. Requires a valid `tls`.
-  Channel(ChannelContext& context, const Target& target, std::chrono::milliseconds connect_timeout);
+  Channel(ChannelContext& context, const Target& target, std::chrono::milliseconds connect_timeout,
+          bool is_lasting);
 
   // Returns whether the channel accepts another request. An idle client does not poll, so this
   // first checks whether the server has closed the connection meanwhile. For `failed_at`, see

@@ -192,8 +192,8 @@ Result<Channel*> ChannelPool::OpenChannelTo(const OutgoingRequest& outgoing) {
   }
   target.first_address = node.first_address;
   ReloadTls();
-  const auto channel =
-      std::make_shared<Channel>(context_, target, kConnectTimeout * (1 << node.failed_dials));
+  const auto channel = std::make_shared<Channel>(
+      context_, target, kConnectTimeout * (1 << node.failed_dials), outgoing.is_lasting);
   std::erase_if(node.lasting_channels, [](const auto& each) { return each.expired(); });
   (outgoing.is_lasting ? node.lasting_channels.emplace_back() : node.channel) = channel;
   channels_.push_back({channel, &node});

@@ -176,7 +176,8 @@ void ClientSession::Restart() {
   nghttp2_session_callbacks_del(callbacks);
   const std::array<nghttp2_settings_entry, 2> settings{
       {{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
-       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes}}};
+       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+        options_.is_lasting ? kLastingWindowBytes : kStreamWindowBytes}}};
   nghttp2_submit_settings(session_, 0, settings.data(), settings.size());
   nghttp2_session_set_local_window_size(session_, 0, 0, kConnectionWindowBytes);
 }

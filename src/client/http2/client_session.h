@@ -26,12 +26,15 @@ struct SessionOptions {
   std::string authority{};
   bool has_tls = false;
   std::string token{};
+  bool is_lasting = false;  // See OutgoingRequest.
 };
 
 class ClientSession {
  public:
   // A stream that is not read buffers at most one message and this many bytes.
   static constexpr std::uint32_t kStreamWindowBytes = 4 << 20;
+  // A program may have thousands of lasting ones.
+  static constexpr std::uint32_t kLastingWindowBytes = 512 << 10;
 
   ClientSession(SessionOptions options, ReadyList& ready);
   ~ClientSession();

@@ -19,7 +19,9 @@ RpcError ChangesLost(const std::string& why) {
 
 std::string DescribeLoss(ChangePage::Loss loss, std::uint64_t after) {
   const std::string revision = "revision " + std::to_string(after);
-  return loss == ChangePage::Loss::kNotKept  ? "the database keeps no changes: set keep_changes_for"
+  return loss == ChangePage::Loss::kNotKept
+             ? "the database keeps no changes: set keep_changes_for, for which root can run 'firn "
+               "flush --keep-changes 1h'"
          : loss == ChangePage::Loss::kFuture ? revision + " is not from this cluster's history"
                                              : "the changes after " + revision + " are not kept";
 }

@@ -128,7 +128,8 @@ std::span<const Method> DatabaseService::Methods() {
        .group = RequestGroup::kWrite,
        .list_limit = CommitListLimit},
       {.path = "/firn.v1.DatabaseService/Changes",
-       .rule = ByRequest<AuthorizeChanges>("read access to the whole scope"),
+       .rule = ByRequest<AuthorizeChanges>(
+           "read access to the whole scope (a keyspace or a prefix narrows it)"),
        .handler = DatabaseHandler<ChangesCall, v1::ChangesRequest, v1::ChangesResponse>()},
       {.path = "/firn.v1.DatabaseService/Keyspace",
        .rule = ByRequest<AuthorizeKeyspace>("access to the keyspace (to change it, write access to "
@@ -143,7 +144,8 @@ std::span<const Method> DatabaseService::Methods() {
            StartCall<ExchangeCall, DatabaseService, v1::ExchangeRequest, v1::ExchangeResponse>>(),
        .list_limit = ParsedListLimit},
       {.path = "/firn.v1.DatabaseService/Follow",
-       .rule = ByRequest<AuthorizeChanges>("read access to the whole scope"),
+       .rule = ByRequest<AuthorizeChanges>(
+           "read access to the whole scope (a keyspace or a prefix narrows it)"),
        .handler = ServerStream<FollowCall>()},
   };
   return kMethods;

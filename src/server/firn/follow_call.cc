@@ -72,6 +72,11 @@ rpc::RpcStatus FollowCall::ReadPage(v1::ChangesResponse& page) {
   if (has_left_ || !service_.availability.is_open()) {
     return StatusOf(has_left_ ? Cancelled() : service_.availability.WhyClosed());
   }
+  if (owes_response_) {  // A token may expire without a change to users or roles.
+    if (rpc::RpcStatus permitted = stream_.Check(request_, false); !permitted.ok()) {
+      return permitted;
+    }
+  }
   std::optional<StoreView> view;
   do {  // The view must be of the auth revision that permits the call.
     if (rpc::RpcStatus permitted = stream_.Recheck(request_, permitted_at_); !permitted.ok()) {
