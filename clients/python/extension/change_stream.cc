@@ -103,6 +103,7 @@ class HeldChangeStream {
       }
       throw;
     }
+    undelivered_ -= step.change ? 1 : 0;
     sequence_ = std::max(sequence_.load(), step.sequence);
     if (!change) {
       throw py::stop_iteration();
@@ -128,7 +129,9 @@ class HeldChangeStream {
   // The resume point also advances during a wait, which may never end with a change.
   Result<void> Read(const ChangeStream& stream, Step& step) {
     const Result<std::optional<Change>> next = ChangeReader::Of(stream).Next([&] {
-      sequence_ = stream.sequence();
+      if (undelivered_ == 0) {
+        sequence_ = stream.sequence();
+      }
       return ReleasedGil::IsInterrupted();
     });
     if (!next) {
@@ -136,14 +139,16 @@ class HeldChangeStream {
     }
     if (const std::optional<Change>& change = *next) {
       step.change.emplace(*change, stream);
+      ++undelivered_;
     }
     step.sequence = stream.sequence();
     return {};
   }
 
   std::shared_ptr<Held<Synchronized<ChangeStream>>> stream_;
-  const ChangeReader* reader_;    // Valid until the stream is released.
-  std::deque<Step> interrupted_;  // Read, but not given to the program.
+  const ChangeReader* reader_;       // Valid until the stream is released.
+  std::deque<Step> interrupted_;     // Read, but not given to the program.
+  std::atomic<int> undelivered_{0};  // Those, and the changes that other threads are returning.
   std::atomic<std::uint64_t> sequence_;
 };
 
@@ -157,7 +162,7 @@ class AsyncChangeStream {
             "change stream")),
         wait_(options ? options->wait : milliseconds(0)) {}
 
-  // The outcome is a pair of the changes, and the stream's sequence after them.
+  // The outcome is a tuple of the fields of a ChangeBatch.
   CallId Fetch() const {
     return loop_->Start(async::ChangeCursor::Read(*cursor_->Use()),
                         [](const async::ChangeBatch& batch) {
@@ -165,7 +170,7 @@ class AsyncChangeStream {
                           for (const CopiedChange& change : batch.changes) {
                             changes.append(ObjectOf(change));
                           }
-                          return py::make_tuple(changes, batch.sequence);
+                          return py::make_tuple(changes, batch.sequence, batch.is_last);
                         });
   }
   void EndWait() const {

@@ -171,9 +171,10 @@ def test_the_sequence_advances_during_a_blocking_wait(database: firn.Database) -
     start = latest(database)
     with (concurrent.futures.ThreadPoolExecutor() as pool,
           database.changes_since(start, prefix="quiet", wait=math.inf) as stream):
-        pool.submit(next, stream)
+        step = pool.submit(lambda: pytest.raises(firn.Closed, next, stream))
         database["other"] = ""
         until(lambda: stream.sequence > start, "progress")
+    step.result()
 
 
 async def test_cancelled_and_concurrent_steps_lose_no_change(location: str) -> None:

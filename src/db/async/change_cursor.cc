@@ -91,14 +91,15 @@ Task<ChangeBatch> ChangeCursor::ReadInTurn(std::shared_ptr<ChangeCursor> self,
     Task<ChangeBatch> taking = self->is_remote_ && self->waits() ? ReadyTask(self->TakeChanges())
                                                                  : Offload(self->threads(), take);
     FIRN_CO_TRY_ASSIGN(ChangeBatch batch, co_await taking);
-    const bool has_advanced = std::exchange(self->sequence_, batch.sequence) != batch.sequence;
-    if (!batch.changes.empty() || !self->waits()) {
+    const bool has_advanced = batch.sequence != self->sequence_ && !self->must_wait_;
+    const bool has_changes = !batch.changes.empty();
+    if (has_changes || !self->waits() || ((has_expired || has_advanced) && reader.is_current())) {
+      self->must_wait_ = !has_changes;
+      self->sequence_ = batch.sequence;
+      batch.is_last = has_changes || !self->waits() ? batch.is_last : has_expired;
       co_return batch;
     }
-    if ((has_expired || has_advanced) && reader.is_current()) {
-      batch.is_last = has_expired;
-      co_return batch;
-    }
+    self->must_wait_ = false;
     Wait wait(reader.signal());
     if (reader.signal().Listen([runner] { runner->Wake(); })) {
       co_await runner->Sleep(wait);

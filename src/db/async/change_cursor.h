@@ -56,6 +56,8 @@ class ChangeCursor {
   std::optional<ChangeStream> stream_;
   std::uint64_t reads_ = 0;
   std::uint64_t expired_reads_ = 0;
+  // Set by a read without changes. Writes to other keys could otherwise end each read at once.
+  bool must_wait_ = false;
   bool is_closed_ = false;
 };
 

@@ -57,7 +57,7 @@ class _Prefetcher:
                 finally:
                     self._calls.discard(call)
                 # The timer of another task also ends this one's call.
-                if batch is not None and has_expired and not self._is_closed:
+                if batch is not None and batch[2] and has_expired and not self._is_closed:
                     break
         finally:
             if timer is not None:
@@ -72,10 +72,10 @@ class _Prefetcher:
         self.fetched.clear()
         self._feed.close()
 
-    def _receive(self, batch: tuple[list[Change], int]) -> None:
+    def _receive(self, batch: tuple[list[Change], int, bool]) -> None:
         if self._is_closed:
             return
-        changes, self._fetched_sequence = batch
+        changes, self._fetched_sequence, _ = batch
         self.fetched.extend(changes)
         if changes:  # The calls behind this one, also behind a cancelled one, would wait for more.
             self._driver.interrupt(self._calls)
