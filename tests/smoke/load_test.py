@@ -334,10 +334,13 @@ def test_a_terminal_shows_a_bar_and_clears_it(tmp_path):
         screen, terminal = pty.openpty()
         with start(*words, "--data", "db", stderr=terminal) as process:
             assert process.wait(SECONDS_MAX) == 0
-        shown = os.read(screen, 1 << 16).decode()
+        os.close(terminal)
+        shown = ""
+        with contextlib.suppress(OSError):  # One read may return only a part, and EIO follows the last.
+            while part := os.read(screen, 1 << 16):
+                shown += part.decode()
         assert re.search(rf"\r{step} \[=+ +\] \d+%, [\d.]+ MiB", shown) and shown.endswith("\r\033[K")
         os.close(screen)
-        os.close(terminal)
 
 
 @pytest.mark.parametrize("memory, cause", [("8MiB", "temporary file"), ("64MiB", ".blob")])
