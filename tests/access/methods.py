@@ -47,7 +47,7 @@ def _firn_methods():
                 yield Method(f"/{service.full_name}/{method.name}",
                              getattr(module, method.input_type.name),
                              getattr(module, method.output_type.name),
-                             method.name in ("ScanStream", "Backup"), "")
+                             method.name in ("ScanStream", "Backup", "Follow"), "")
 
 
 _ROWS = json.loads(subprocess.run([os.environ["FIRN_ACCESS_RULES"]], capture_output=True, text=True,

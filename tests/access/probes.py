@@ -255,6 +255,8 @@ OWN = [
     Probe(OWN_DATABASE + "Exchange", "nothing, stale", {}, USERS),
     Probe(OWN_DATABASE + "Changes", "own prefix", changes_of(SPAN_A), READER),
     Probe(OWN_DATABASE + "Changes", "all keyspaces", changes_of({"all_keyspaces": True})),
+    Probe(OWN_DATABASE + "Follow", "own prefix", changes_of(SPAN_A), READER),
+    Probe(OWN_DATABASE + "Follow", "all keyspaces", changes_of({"all_keyspaces": True})),
     Probe(OWN_DATABASE + "Keyspace", "list", {"list": {}}, USERS),
     Probe(OWN_DATABASE + "Keyspace", "open", {"open": {"name": b"a/", "create_if_missing": True}}),
     Probe(OWN_DATABASE + "Keyspace", "drop", {"drop": {"name": b"a/", "number": 1}}),
