@@ -6,6 +6,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -43,6 +44,41 @@ struct ReadPoint {
   std::uint64_t time_ms = 0;
 };
 
+struct Mutation {
+  KeyspaceId keyspace{};
+  BatchEntry::Kind kind = BatchEntry::Kind::kPut;  // Never kMerge.
+  std::string_view key{};
+  std::string_view value{};                 // For kPut and kAppend.
+  std::optional<std::string_view> upper{};  // For kDeleteRange.
+  std::int64_t delta = 0;                   // For kAdd.
+  // At most one is set. Otherwise the keyspace's lifetime applies.
+  std::uint64_t expire_after_ms = 0;
+  std::uint64_t expires_at_ms = 0;
+};
+
+struct ChangeRecord {
+  std::uint64_t revision = 0;
+  Mutation mutation{};
+  std::uint64_t time_ms = 0;
+  bool ends_commit = false;
+  bool drops_keyspace = false;
+};
+
+struct ChangePage {
+  std::vector<ChangeRecord> changes{};
+  std::uint64_t revision = 0;
+  std::uint64_t cluster_id = 0;
+  bool has_more = false;
+  ResponseBuffer buffer{};
+};
+
+struct ChangePosition {
+  std::uint64_t revision = 0;
+  std::uint64_t cluster_id = 0;  // 0 if unknown.
+  std::optional<Span> scope{};   // Unset: all keyspaces.
+  bool accepts_recent = false;
+};
+
 // A snapshot on one member, and the hold that was taken with it. The connection renews both. The
 // destructor releases them, and does not wait for the network. Thread-safe.
 class ServerSnapshot {
@@ -73,6 +109,7 @@ struct ReadRequest {
   std::chrono::milliseconds hold_limit{0};  // Counts from the grant.
   // The caller starts again by itself after kSnapshotLost, so it need not wait for a silent member.
   bool can_restart = false;
+  const ChangePosition* changes = nullptr;  // Not with a snapshot.
 };
 
 struct Entry {
@@ -96,23 +133,15 @@ struct ReadResponse {
   ReadPoint point{};
   std::shared_ptr<ServerSnapshot> snapshot{};
   ResponseBuffer buffer{};
+  // These three answer a request for changes. The page ends at the point, unless it has more.
+  std::optional<ChangePage> changes{};
+  std::uint64_t clock_min_ms = 0;
+  std::uint64_t clock_max_ms = 0;
 };
 
 struct Check {
   Span span{};
   std::uint64_t count = 0;
-};
-
-struct Mutation {
-  KeyspaceId keyspace{};
-  BatchEntry::Kind kind = BatchEntry::Kind::kPut;  // Never kMerge.
-  std::string_view key{};
-  std::string_view value{};                 // For kPut and kAppend.
-  std::optional<std::string_view> upper{};  // For kDeleteRange.
-  std::int64_t delta = 0;                   // For kAdd.
-  // At most one is set. Otherwise the keyspace's lifetime applies.
-  std::uint64_t expire_after_ms = 0;
-  std::uint64_t expires_at_ms = 0;
 };
 
 struct CommitRequest {
@@ -121,27 +150,6 @@ struct CommitRequest {
   std::vector<Mutation> mutations{};
   ServerSnapshot* snapshot = nullptr;  // The commit ends its hold.
   bool releases_snapshot = false;      // Nothing reads from it afterwards.
-};
-
-struct ChangeRecord {
-  std::uint64_t revision = 0;
-  Mutation mutation{};
-  std::uint64_t time_ms = 0;
-  bool ends_commit = false;
-};
-
-struct ChangePage {
-  std::vector<ChangeRecord> changes{};
-  std::uint64_t revision = 0;
-  std::uint64_t cluster_id = 0;
-  bool has_more = false;
-  ResponseBuffer buffer{};
-};
-
-struct ChangePosition {
-  std::uint64_t revision = 0;
-  std::uint64_t cluster_id = 0;  // 0 if unknown.
-  std::optional<Span> scope{};   // Unset: all keyspaces.
 };
 
 // The pages that members push, in order. It moves to another member by itself. It keeps few pages
@@ -163,9 +171,16 @@ struct KeyspaceInfo {
   std::uint64_t expire_after_ms = 0;
 };
 
+struct MirrorSettings {
+  std::chrono::milliseconds lag{0};
+  std::string prefix{};
+  std::optional<std::size_t> memory_bytes{};
+};
+
 // What a URL asks of libfirn. The Connection itself handles all its other parts.
 struct UrlSettings {
   std::string keyspace{};  // Empty for the default keyspace.
+  std::optional<MirrorSettings> mirror{};
 };
 
 // A read or a commit in flight. Its request must stay valid and unchanged until it is destroyed.
