@@ -484,6 +484,9 @@ class Database {
   // Returns the progress of the background scrub, and the first known damage. On a cluster, the
   // status is empty.
   ScrubStatus GetScrubStatus() const;
+  // Returns nullopt unless the database was opened with a URL that asks for a mirror, such as
+  // firn://db1,db2/prices?mirror=1s. Never waits for the cluster.
+  std::optional<MirrorStatus> GetMirrorStatus() const;
 
   // Waits until a restore from the archive has every acknowledged write. Without a WAL, it first
   // flushes. Returns kUnavailable, with the cause, after `timeout`. Returns kInvalidArgument if the

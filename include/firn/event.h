@@ -30,6 +30,7 @@ struct Event {
     kSpaceAgain,  // Space is available and puts succeed again.
     kReadOnly,    // A write or sync failed: the database is read-only until reopened.
     kArchive,     // Archiving has failed, resumed, left a gap or stopped, or a copy is plaintext.
+    kMirror,      // A mirror sends its reads to the cluster. Each cause is reported once.
   };
 
   Kind kind = Kind::kOpened;

@@ -89,7 +89,8 @@ struct ReaderStatus {
 // late or out of order. If the writer has a local limit on disk space, follow its archive instead
 // (firn/archive_reader.h). A reader never checks whether a WAL file was deleted.
 //
-// With a cluster's URL, a Reader is a read-only handle that never lags.
+// With a cluster's URL, a Reader is a read-only handle that never lags, unless the URL asks for a
+// mirror.
 class Reader {
  public:
   // Opens the database in `directory`, and blocks until it has caught up. A reader holds the writes

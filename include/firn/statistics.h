@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/language.h"
@@ -79,6 +80,31 @@ struct ScrubStatus {
   // The first known damage, found by the scrub or by any other reader. It names the file.
   std::optional<Error> damage{};
 };
+
+// The state of the mirror that a cluster's URL asks for, as Database::GetMirrorStatus returns it.
+struct MirrorStatus {
+  // Reads run in this process only in kCurrent. Otherwise they go to the cluster.
+  enum class State : std::uint8_t {
+    kCopying,  // It copies the keys.
+    kCurrent,  // It is within its lag.
+    kBehind,   // It has a copy, which the cluster has not confirmed within the lag.
+    kStopped,  // It has no copy, and `error` says why. It tries again by itself.
+  };
+
+  State state = State::kCopying;
+  std::uint64_t sequence = 0;  // The cluster's revision that the copy has reached.
+  // The copy has every write that was acknowledged at least this long ago. 0 without a copy.
+  std::chrono::nanoseconds lag{0};
+  std::uint64_t memory_bytes = 0;
+  // A get, a multi-get, a count and a page of a scan are one read each.
+  std::uint64_t local_reads = 0;
+  std::uint64_t remote_reads = 0;  // Includes the reads outside the mirror.
+  std::uint64_t copies = 0;        // How often it has copied all keys.
+  std::optional<Error> error{};    // The last failure, unless the mirror is current.
+};
+
+// Returns "copying", "current", "behind" or "stopped".
+std::string_view Name(MirrorStatus::State state);
 
 // The engine's counters, as Database::GetStatistics returns them. They start at zero when the
 // database is opened.

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(db
   SOURCES backup.cc bulk_load.cc change_stream.cc checkpoint.cc database.cc database_handle.cc
-    engine.cc health_reporter.cc housekeeper.cc idle_flusher.cc traced_multi_get.cc
+    engine.cc engine_mirror_store.cc health_reporter.cc housekeeper.cc idle_flusher.cc traced_multi_get.cc
     keyspace_options.cc load_commit.cc load_tables.cc
     open.cc open_options.cc option_field.cc option_table.cc primary_engine.cc reader.cc
     reader_engine.cc recorded_options.cc released_options.cc shared_resources.cc statistics.cc

@@ -38,6 +38,14 @@ namespace {
 [[gnu::noinline]] Result<std::optional<std::string>> GetRemotely(
     const internal::DatabaseHandle& database, std::string_view key, const ReadOptions& options,
     ReadMode mode) {
+  // MultiGet would ask the mirror too, but its allocations take half as long as a local read.
+  if (remote::Mirror* const mirror = database.remote()->mirror();
+      mirror != nullptr && options.snapshot == nullptr) {
+    if (std::optional<std::string> value;
+        mirror->GetLatest(remote::IdOf(database.keyspace()), {&key, 1}, mode, {&value, 1})) {
+      return value;
+    }
+  }
   FIRN_TRY_ASSIGN(auto values, database.MultiGet({&key, 1}, options, mode));
   return std::move(values.front());
 }
@@ -245,7 +253,7 @@ Result<WriteOutcome> Database::Settle(std::string_view write_id) const {
     return Error{ErrorCode::kInvalidArgument,
                  "only writes to a cluster have IDs: open the cluster's URL to settle one"};
   }
-  return handle().remote()->connection().Settle(write_id);
+  return handle().remote()->Settle(write_id);
 }
 
 Result<BackupInfo> Database::Backup(const std::string& folder) {
@@ -380,6 +388,11 @@ Result<void> Database::SetScrub(const ScrubOptions& options) {
 ScrubStatus Database::GetScrubStatus() const {
   return is_remote() || handle().engine().is_inherited() ? ScrubStatus{}
                                                          : handle().engine().GetScrubStatus();
+}
+
+std::optional<MirrorStatus> Database::GetMirrorStatus() const {
+  remote::MirrorKeeper* const keeper = is_remote() ? handle().remote()->mirror_keeper() : nullptr;
+  return keeper != nullptr ? std::optional(keeper->GetStatus()) : std::nullopt;
 }
 
 Result<RangeEstimate> Database::Estimate(std::string_view lower,

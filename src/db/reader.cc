@@ -80,10 +80,17 @@ class RemoteReader final : public ReaderHandle {
       : remote_(std::move(remote)) {}
 
   Result<void> CatchUp(std::chrono::milliseconds /*timeout*/) override {
+    remote_->CatchUp();
     return remote_->CheckOpen();
   }
   ReaderStatus GetStatus() const override {
-    const Result<remote::ReadResponse> read = remote_->connection().Read({});
+    if (remote::MirrorKeeper* const keeper = remote_->mirror_keeper()) {
+      if (const MirrorStatus mirror = keeper->GetStatus();
+          mirror.state == MirrorStatus::State::kCurrent) {
+        return {.sequence = mirror.sequence, .lag = mirror.lag};
+      }
+    }
+    const Result<remote::ReadResponse> read = remote_->Read({}).Wait();
     return read ? ReaderStatus{.sequence = read->point.revision}
                 : ReaderStatus{.error = read.error()};
   }

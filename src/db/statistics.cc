@@ -21,6 +21,16 @@ double Ratio(std::uint64_t part, std::uint64_t whole) {
 
 }  // namespace
 
+std::string_view Name(MirrorStatus::State state) {
+  switch (state) {
+    case MirrorStatus::State::kCopying: return "copying";
+    case MirrorStatus::State::kCurrent: return "current";
+    case MirrorStatus::State::kBehind: return "behind";
+    case MirrorStatus::State::kStopped: break;
+  }
+  return "stopped";
+}
+
 double Statistics::WriteAmplification() const {
   return Ratio(flush_bytes_written + compaction_bytes_written, user_bytes);
 }

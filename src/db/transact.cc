@@ -262,7 +262,10 @@ class RemoteAttempts final : public PlannedAttempts {
         thread_scope_.emplace(hold_);
       }
     }
-    auto attempt = std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_);
+    // Only the first attempt bets on the mirror.
+    const auto use = std::exchange(has_begun_, true) ? remote::ReadView::Use::kTransaction
+                                                     : remote::ReadView::Use::kTentativeTransaction;
+    auto attempt = std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_, use);
     attempt->view().AllowRestart();
     Transaction transaction(std::move(attempt));
     transaction.handle().Select(keyspace_);
@@ -272,6 +275,11 @@ class RemoteAttempts final : public PlannedAttempts {
 
   Result<void> Commit(Transaction& transaction, const WriteOptions& options) override {
     return transaction.Commit(options);
+  }
+
+  Error ValidateFailure(Transaction& transaction, Error failure) override {
+    const Result<void> valid = remote::RemoteTransaction::Of(transaction).ValidateFailure().Wait();
+    return valid ? std::move(failure) : valid.error();
   }
 
   bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
@@ -300,6 +308,7 @@ class RemoteAttempts final : public PlannedAttempts {
   const std::shared_ptr<remote::RemoteDatabase> database_;
   const Keyspaces::Reference keyspace_;
   const Body body_;
+  bool has_begun_ = false;
   int lost_snapshots_ = 0;
   std::shared_ptr<remote::Hold> hold_;
   std::optional<remote::Hold::ThreadScope> thread_scope_;
@@ -316,6 +325,9 @@ Result<void> RunAttempts(TransactionAttempts& attempts,
     Result<void> outcome = body(transaction);
     if (outcome) {
       outcome = attempts.Commit(transaction, options);
+    }
+    if (!outcome) {
+      outcome = attempts.ValidateFailure(transaction, outcome.error());
     }
     if (!attempts.EndAttempt(transaction, outcome)) {
       return outcome;

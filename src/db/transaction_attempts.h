@@ -7,6 +7,9 @@
 //     FIRN_TRY(attempts->AwaitTurn());
 //     Transaction transaction = attempts->Begin();
 //     Result<void> outcome = …;  // The body's error, or else that of attempts->Commit.
+//     if (!outcome) {
+//       outcome = attempts->ValidateFailure(transaction, outcome.error());
+//     }
 //     if (!attempts->EndAttempt(transaction, outcome)) {
 //       return outcome;
 //     }
@@ -43,6 +46,8 @@ class TransactionAttempts {
   // The hold of the attempt that has begun, if it is on a cluster and has one.
   virtual std::shared_ptr<remote::Hold> remote_hold() const = 0;
   virtual Result<void> Commit(Transaction& transaction, const WriteOptions& options) = 0;
+  // Returns `failure`, unless the attempt has read from a mirror what is not known to be current.
+  virtual Error ValidateFailure(Transaction& /*transaction*/, Error failure) { return failure; }
   // Ends the hold. Returns whether to run the body again: after a commit that conflicted, or after
   // any error if the snapshot was lost. May replace the outcome with the reason to give up.
   virtual bool EndAttempt(Transaction& transaction, Result<void>& outcome) = 0;

@@ -91,7 +91,9 @@ class ClusterConnection final : public remote::Connection {
     return FollowChanges(std::move(link), after, std::move(wake));
   }
 
-  remote::UrlSettings url_settings() const override { return {.keyspace = setup_.url.keyspace}; }
+  remote::UrlSettings url_settings() const override {
+    return {.keyspace = setup_.url.keyspace, .mirror = setup_.url.mirror};
+  }
 
   // The lookup comes first, because even opening a session is a write.
   Result<remote::KeyspaceInfo> OpenKeyspace(std::string_view name, bool may_create,

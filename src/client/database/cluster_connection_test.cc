@@ -547,23 +547,6 @@ TEST_F(ClusterConnectionTest, KeepsItsPlaceAmongHoldsBeyondTheDeadline) {
   EXPECT_EQ(Now(), 60s);
 }
 
-TEST_F(ClusterConnectionTest, ADatabaseKnowsTheHighestRevisionThatItHasWritten) {
-  const remote::RemoteDatabase database({.connection = connection_});
-  const auto commit = [&](const remote::CommitRequest& request, const Attempt& answer) {
-    cluster_->script["Commit"] = {{answer}};
-    EXPECT_EQ(database.Commit(request).Wait().has_value(), answer.code == RpcCode::kOk);
-    return database.written_revision();
-  };
-  const auto at = [](const char* text) { return Answer(FromText<v1::CommitResponse>(text)); };
-  const remote::CommitRequest put{.mutations = {{.key = "k"}}};
-  EXPECT_EQ(commit({.checks = {{}}}, at("revision: 5")), 0U);
-  EXPECT_EQ(commit(put, at("revision: 70000")), 70'000U);
-  EXPECT_EQ(commit(put, at("revision: 9")), 70'000U);
-  EXPECT_EQ(commit(put, FailsBecause(Reason::kConflict)), 70'000U);
-  EXPECT_EQ(commit(put, {.response = "\x08\xff"}), 70'000U);
-  EXPECT_EQ(commit({.checks = {{}}, .mutations = put.mutations}, at("revision: 70001")), 70'001U);
-}
-
 TEST_F(ClusterConnectionTest, OpensNoSessionUnlessItWrites) {
   faults_["Keyspace"] = {Answer(FromText<v1::KeyspaceResponse>(R"(keyspaces {
       id { name: 'n' number: 4 } options { expire_after_ms: 5 compression: COMPRESSION_LZ4 } })"))};

@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/text/ascii.h"
+#include "base/text/byte_size.h"
 #include "base/text/percent.h"
 #include "client/calls/endpoint_text.h"
 #include "env/url.h"
@@ -239,10 +240,36 @@ Result<void> SetUrlKeyspace(std::string_view encoded, ClusterUrl& url) {
   return {};
 }
 
+Result<void> SetMirrorParameter(const UrlParameter& parameter, remote::MirrorSettings& mirror) {
+  constexpr std::chrono::milliseconds kLagMin{10};  // Each third of it costs a read of a quorum.
+  constexpr std::uint64_t kMemoryMin = std::uint64_t{4} << 20;
+  constexpr std::uint64_t kMemoryMax = std::uint64_t{16} << 40;
+  if (parameter.name == "mirror_prefix") {
+    mirror.prefix = parameter.value;
+  } else if (parameter.name == "mirror_memory") {
+    const std::optional<std::uint64_t> bytes = text::ParseSize(parameter.value);
+    if (!bytes || *bytes < kMemoryMin || *bytes > kMemoryMax) {
+      return InvalidUrl("mirror_memory is not between 4MiB and 16TiB: use a value like 1GiB");
+    }
+    mirror.memory_bytes = *bytes;
+  } else {
+    const auto lag = ParseDuration(parameter.value, DurationSyntax::kSeconds, kUrlTimeoutMax);
+    if (!lag || *lag < kLagMin) {
+      return InvalidUrl(
+          "mirror is not between 10ms and 365d: give the lag that reads may have, as in mirror=1s");
+    }
+    mirror.lag = *lag;
+  }
+  return {};
+}
+
 Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, ClusterUrl& url) {
   const auto& [name, value, encoded] = parameter;
   if (name == "keyspace") {
     return SetUrlKeyspace(encoded, url);
+  }
+  if (name == "mirror" || name == "mirror_prefix" || name == "mirror_memory") {
+    return SetMirrorParameter(parameter, url.mirror ? *url.mirror : url.mirror.emplace());
   }
   if (name == "timeout") {
     const auto timeout = ParseDuration(value, DurationSyntax::kSeconds, kUrlTimeoutMax);
@@ -270,9 +297,9 @@ Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, 
     return {};
   }
   if (name != "ca" && name != "cert" && name != "key") {
-    return InvalidUrl(
-        "parameter " + std::to_string(number) +
-        " is unknown: use timeout, token, ca, cert or key, or keyspace or open_timeout");
+    return InvalidUrl("parameter " + std::to_string(number) +
+                      " is unknown: use timeout, token, ca, cert or key, or keyspace or "
+                      "open_timeout, or mirror, mirror_prefix or mirror_memory");
   }
   if (!url.has_tls) {
     return InvalidUrl("ca, cert and key need TLS: write firns://");
@@ -303,6 +330,9 @@ Result<ClusterUrl> ParseClusterUrl(std::string_view location) {
     if (!names.insert(parameter.name).second) {
       return InvalidUrl("it sets " + parameter.name + " twice: remove one");
     }
+  }
+  if (url.mirror && !names.contains("mirror")) {
+    return InvalidUrl("mirror_prefix and mirror_memory need a lag: add mirror=1s");
   }
   if (!url.user.empty() && !url.token.empty()) {
     return InvalidUrl("it has both a password and a token: remove one");

@@ -3,15 +3,18 @@
 // Parses the URL of a cluster:
 //
 //   firn://[user:password@]host[:port],host[:port]...[/keyspace][?timeout=10s&token=...]
+//   firn://...[?mirror=1s&mirror_prefix=PREFIX&mirror_memory=1GiB]
 //   firns://...[?ca=FILE&cert=FILE&key=FILE]
 //   firn+unix://[user:password@]/path/to/socket[?keyspace=NAME&...]
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "db/remote/connection.h"
 #include "firn/result.h"
 
 namespace firn::client {
@@ -30,6 +33,7 @@ struct ClusterUrl {
   std::string certificate_file{};
   std::string key_file{};
   std::string keyspace{};  // Empty for the default keyspace.
+  std::optional<remote::MirrorSettings> mirror{};
 };
 
 // Fails with kInvalidArgument. The error quotes nothing, because any part of a malformed URL may

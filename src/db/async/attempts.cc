@@ -87,6 +87,11 @@ Task<Attempts::Verdict> Attempts::Decide(const TransactionSource& source, Transa
     std::function<Result<void>()> commit = [&] { return policy->Commit(transaction, options); };
     outcome = co_await source.CommitLocally(transaction, std::move(commit), body_->holder());
   }
+  if (!outcome && database_->is_remote()) {
+    const Result<void> valid =
+        co_await remote::RemoteTransaction::Of(transaction).ValidateFailure();
+    outcome = valid ? outcome : valid;
+  }
   TaskRunner* const runner = co_await CurrentRunner();
   const bool runs_again = policy->EndAttempt(transaction, outcome);
   ForgetHold();

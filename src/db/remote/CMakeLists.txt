@@ -3,5 +3,6 @@
 firn_part(db_remote
   SOURCES connector.cc hold.cc kept_rows.cc mutations.cc own_writes.cc page.cc page_window.cc
     read_checks.cc read_view.cc remote_changes.cc remote_database.cc remote_iterator.cc
-    remote_transaction.cc
-  USES db_write db_read wal format base)
+    remote_transaction.cc mirror/mirror.cc mirror/mirror_copy.cc mirror/mirror_keeper.cc
+    mirror/mirror_reads.cc mirror/mirror_view.cc
+  USES db_write db_read wal format env base)

@@ -59,7 +59,28 @@ Task<T> RunOnView(const std::shared_ptr<RemoteDatabase>& database, const Snapsho
   }
 }
 
+MirrorView::Source MirrorSourceFor(ReadView::Use use) {
+  return use == ReadView::Use::kSingleJob              ? MirrorView::Source::kLatest
+         : use == ReadView::Use::kTentativeTransaction ? MirrorView::Source::kTentative
+                                                       : MirrorView::Source::kCluster;
+}
+
 }  // namespace
+
+ReadView::ReadView(std::shared_ptr<RemoteDatabase> database, Use use, std::shared_ptr<Hold> hold)
+    : database_(std::move(database)), use_(use), hold_(std::move(hold)) {
+  if (Mirror* const mirror = database_->mirror()) {
+    mirrored_.emplace(*mirror, MirrorSourceFor(use));
+  }
+}
+
+ReadPoint ReadView::point() const {
+  if (has_snapshot_) {
+    return point_;
+  }
+  return mirrored_ && !is_inherited() ? mirrored_->tentative_point().value_or(ReadPoint{})
+                                      : ReadPoint{};
+}
 
 Result<void> ReadView::status() const {
   if (is_inherited()) {
@@ -86,6 +107,13 @@ Task<void> ReadView::Open() {
 
 Task<ReadResponse> ReadView::Read(ReadRequest& request, EarlyPage* early) {
   FIRN_CO_TRY(status());
+  if (mirrored_) {
+    FIRN_CO_TRY_ASSIGN(std::optional<ReadResponse> local, mirrored_->Read(request));
+    if (local) {
+      database_->mirror()->CountRead(Mirror::Place::kLocal);
+      co_return *std::move(local);
+    }
+  }
   if (!has_snapshot_) {
     FIRN_CO_TRY(database_->CheckOpen());
     if (use_ != Use::kSingleJob) {
@@ -95,7 +123,11 @@ Task<ReadResponse> ReadView::Read(ReadRequest& request, EarlyPage* early) {
       hold_->AddTo(request);
     }
     Result<ReadResponse> first = co_await database_->Read(request);
-    if (!first || first->snapshot == nullptr || AdoptState(*first)) {
+    if (!first || first->snapshot == nullptr) {
+      co_return first;
+    }
+    FIRN_CO_TRY_ASSIGN(const bool is_adopted, AdoptState(*first));
+    if (is_adopted) {
       co_return first;
     }
     request.hold.clear();
@@ -118,10 +150,29 @@ Task<ReadResponse> ReadView::Read(ReadRequest& request, EarlyPage* early) {
   co_return response;
 }
 
-bool ReadView::AdoptState(const ReadResponse& response) {
+Error ReadView::LoseTentativeReads() {
+  is_lost_ = true;
+  return {ErrorCode::kSnapshotLost,
+          "what the transaction has read from the mirror has changed, so it runs again"};
+}
+
+Task<void> ReadView::Validate() {
+  if (!mirrored_ || is_inherited() || is_lost_ || !mirrored_->tentative_point()) {
+    co_return {};
+  }
+  FIRN_CO_TRY(database_->CheckOpen());
+  const ReadRequest question;
+  FIRN_CO_TRY_ASSIGN(const ReadResponse latest, co_await database_->Read(question));
+  co_return mirrored_->AreReadsCurrent(latest) ? Result<void>() : LoseTentativeReads();
+}
+
+Result<bool> ReadView::AdoptState(const ReadResponse& response) {
   const MutexLock lock(adoption_mutex_);
   if (has_snapshot_) {
     return false;
+  }
+  if (mirrored_ && !mirrored_->MoveTo(response)) {
+    return LoseTentativeReads();
   }
   point_ = response.point;
   snapshot_ = response.snapshot;
@@ -146,7 +197,7 @@ Task<std::shared_ptr<const Page>> ReadView::ReadPage(ReadRequest request, EarlyP
   if (page == nullptr) {
     FIRN_CO_TRY_ASSIGN(ReadResponse response, co_await Read(request, early));
     page = std::make_shared<const Page>(PageOf(query, std::move(response)));
-    if (use_ == Use::kTransaction) {
+    if (keeps_rows()) {
       kept_.AddPage(query.span.keyspace.number, page);
     }
   }
@@ -156,7 +207,8 @@ Task<std::shared_ptr<const Page>> ReadView::ReadPage(ReadRequest request, EarlyP
 bool ReadView::StartEarly(EarlyPage& page) {
   page.request.snapshot = snapshot();
   page.request.can_restart = can_restart_;
-  if (page.request.snapshot == nullptr || FindKeptPage(page.request.queries.front()) != nullptr ||
+  if (page.request.snapshot == nullptr || (mirrored_ && mirrored_->MayServe(page.request)) ||
+      FindKeptPage(page.request.queries.front()) != nullptr ||
       !page.read.Start(database_->connection(), page.request)) {
     return false;
   }
@@ -166,8 +218,7 @@ bool ReadView::StartEarly(EarlyPage& page) {
 
 Task<Values> ReadView::MultiGet(KeyspaceId keyspace, std::span<const std::string_view> keys,
                                 ReadMode mode) {
-  return use_ == Use::kTransaction ? FetchUnknownKeys(keyspace, keys, mode)
-                                   : FetchKeys(keyspace, keys, mode);
+  return keeps_rows() ? FetchUnknownKeys(keyspace, keys, mode) : FetchKeys(keyspace, keys, mode);
 }
 
 Task<Values> ReadView::FetchUnknownKeys(KeyspaceId keyspace, std::span<const std::string_view> keys,
@@ -249,6 +300,11 @@ Result<std::shared_ptr<ReadView>> ViewFor(const std::shared_ptr<RemoteDatabase>&
 Task<Values> MultiGetOn(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
                         KeyspaceId keyspace, std::span<const std::string_view> keys,
                         ReadMode mode) {
+  if (Mirror* const mirror = snapshot == nullptr ? database->mirror() : nullptr) {
+    if (Values values(keys.size()); mirror->GetLatest(keyspace, keys, mode, values)) {
+      return ReadyTask<Values>(std::move(values));
+    }
+  }
   if (snapshot == nullptr && keys.size() == 1) {
     return ReadLatestKey(*database, RequestFor(keyspace, keys, mode));
   }

@@ -21,6 +21,7 @@
 #include "db/read/scan_bounds.h"
 #include "db/remote/hold.h"
 #include "db/remote/kept_rows.h"
+#include "db/remote/mirror/mirror_view.h"
 #include "db/remote/page.h"
 #include "db/remote/remote_database.h"
 
@@ -40,10 +41,11 @@ class ReadView {
   // A view for a single job opens a snapshot only if the job needs a second request.
   // Only that of a transaction keeps its rows: a program may hold many snapshots for a long time,
   // and a member keeps one only as long as it is read.
-  enum class Use : std::uint8_t { kSingleJob, kSnapshot, kTransaction };
+  // A tentative transaction may read an old state from the mirror. Unless it commits with checks,
+  // it must call Validate.
+  enum class Use : std::uint8_t { kSingleJob, kSnapshot, kTransaction, kTentativeTransaction };
 
-  ReadView(std::shared_ptr<RemoteDatabase> database, Use use, std::shared_ptr<Hold> hold = nullptr)
-      : database_(std::move(database)), use_(use), hold_(std::move(hold)) {}
+  ReadView(std::shared_ptr<RemoteDatabase> database, Use use, std::shared_ptr<Hold> hold = nullptr);
 
   // Fixes the state, unless a read has. If that fails, so does every read.
   Task<void> Open();
@@ -57,14 +59,17 @@ class ReadView {
   bool StartEarly(EarlyPage& page);
   Task<Values> MultiGet(KeyspaceId keyspace, std::span<const std::string_view> keys, ReadMode mode);
   Task<std::uint64_t> Count(KeyspaceId keyspace, ScanBounds bounds);
+  // Asks the cluster whether tentative reads are still current. If not, the view is lost.
+  Task<void> Validate();
 
   // Fails if Open did, and in a forked child.
   Result<void> status() const;
   bool is_inherited() const { return mark_.is_inherited(); }
   bool is_lost() const { return is_lost_; }
   const RemoteDatabase& database() const { return *database_; }
+  // Empty until a read has opened the snapshot, or was tentative.
+  ReadPoint point() const;
   // These are empty until a read has opened the snapshot.
-  ReadPoint point() const { return has_snapshot_ ? point_ : ReadPoint{}; }
   ServerSnapshot* snapshot() const { return has_snapshot_ ? snapshot_.get() : nullptr; }
   std::optional<std::chrono::nanoseconds> opened_at() const {
     return has_snapshot_ ? std::optional(opened_at_) : std::nullopt;
@@ -79,7 +84,11 @@ class ReadView {
                                 ReadMode mode);
   std::shared_ptr<const Page> FindKeptPage(const Query& query);
   // Returns false if another thread or a signal handler has fixed the state meanwhile.
-  bool AdoptState(const ReadResponse& response);
+  Result<bool> AdoptState(const ReadResponse& response);
+  Error LoseTentativeReads();
+  bool keeps_rows() const {
+    return use_ == Use::kTransaction || use_ == Use::kTentativeTransaction;
+  }
 
   const std::shared_ptr<RemoteDatabase> database_;
   const Use use_;
@@ -94,6 +103,7 @@ class ReadView {
   std::chrono::nanoseconds opened_at_{0};
   std::atomic<bool> is_lost_{false};
   KeptRows kept_;
+  std::optional<MirrorView> mirrored_;
 };
 
 // Returns the snapshot's view, or a new one for a single job if it is null.

@@ -71,6 +71,9 @@ class PagedChanges final : public internal::ChangeReader {
       }
       page_ = *std::move(page);
       next_ = 0;
+      if (Mirror* const mirror = database_->mirror(); mirror != nullptr && !page_.changes.empty()) {
+        mirror->NoteChangesRead(page_);
+      }
       if (page_.changes.empty() && !page_.has_more && feed_ == nullptr) {
         return std::optional<Change>();
       }

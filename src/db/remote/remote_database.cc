@@ -52,7 +52,33 @@ Task<ReadResponse> FinishEarlyRead(Connection& connection, const ReadRequest& re
   co_return co_await CallOn(connection, &Connection::Read, request);
 }
 
+// The user may lack the permission for the mirror's keys, or the member may lack the feature. That
+// must not fail the read.
+Task<ReadResponse> ReadAndCatchUp(Connection& connection, const ReadRequest& request,
+                                  Mirror& mirror) {
+  const CallStart start = mirror.BeginCall();
+  ReadRequest asking = request;
+  asking.changes = start.copy != 0 ? &start.position : nullptr;
+  Result<ReadResponse> response = co_await CallOn(connection, &Connection::Read, asking);
+  if (!response && asking.changes != nullptr &&
+      (response.error().code == ErrorCode::kInvalidArgument ||
+       response.error().code == ErrorCode::kUnsupported)) {
+    asking.changes = nullptr;
+    response = co_await CallOn(connection, &Connection::Read, asking);
+  }
+  if (response) {
+    mirror.NoteRead(start, asking.changes != nullptr, *response);
+  }
+  co_return response;
+}
+
 }  // namespace
+
+RemoteDatabase::RemoteDatabase(Setup setup)
+    : setup_(std::move(setup)),
+      mirror_(setup_.mirror
+                  ? std::make_unique<ProcessMirror>(connection(), *setup_.mirror, setup_.on_event)
+                  : nullptr) {}
 
 Result<Keyspaces::Reference> OpenKeyspaceOn(Connection& connection, std::string_view name,
                                             bool may_create, const KeyspaceOptions& options) {
@@ -75,6 +101,9 @@ Result<void> RemoteDatabase::CheckWritable() const {
 
 void RemoteDatabase::Close() {
   if (!is_closed_.exchange(true)) {
+    if (mirror_ != nullptr) {
+      mirror_->Close();
+    }
     connection().Close();
   }
 }
@@ -109,11 +138,32 @@ Result<void> RemoteDatabase::DropKeyspace(std::string_view name) const {
   FIRN_TRY(CheckWritable());
   FIRN_TRY_ASSIGN(const KeyspaceInfo info,
                   connection().OpenKeyspace(name, /*may_create=*/false, {}));
-  return connection().DropKeyspace({name, info.number});
+  Result<void> dropped = connection().DropKeyspace({name, info.number});
+  CatchUp();
+  return dropped;
+}
+
+Result<WriteOutcome> RemoteDatabase::Settle(std::string_view write_id) const {
+  Result<WriteOutcome> outcome = connection().Settle(write_id);
+  CatchUp();
+  return outcome;
+}
+
+void RemoteDatabase::CatchUp() const {
+  if (Mirror* const own = mirror()) {
+    own->Doubt();
+  }
 }
 
 Task<ReadResponse> RemoteDatabase::Read(const ReadRequest& request,
                                         InFlight<ReadResponse>* early) const {
+  Mirror* const own = mirror();
+  if (own != nullptr && !request.queries.empty()) {
+    own->CountRead(Mirror::Place::kRemote);
+  }
+  if (own != nullptr && request.snapshot == nullptr) {
+    return ReadAndCatchUp(connection(), request, *own);
+  }
   return early != nullptr ? FinishEarlyRead(connection(), request, *early)
                           : CallOn(connection(), &Connection::Read, request);
 }
@@ -127,14 +177,13 @@ Task<void> RemoteDatabase::Write(std::vector<Mutation> mutations, WriteOptions o
 Task<void> RemoteDatabase::Commit(const CommitRequest& request) const {
   FIRN_CO_TRY(CheckWritable());
   Hold::MakeWayFor(request);
-  FIRN_CO_TRY_ASSIGN(const std::uint64_t revision,
-                     co_await CallOn(connection(), &Connection::Commit, request));
-  if (!request.mutations.empty()) {
-    // Concurrent commits return in any order.
-    std::uint64_t known = written_revision_;
-    while (known < revision && !written_revision_.compare_exchange_weak(known, revision)) {
-    }
+  const CallStart start = mirror_ != nullptr ? mirror()->BeginCall() : CallStart();
+  const Result<std::uint64_t> revision =
+      co_await CallOn(connection(), &Connection::Commit, request);
+  if (Mirror* const own = mirror()) {
+    own->NoteCommit(start, request, revision);
   }
+  FIRN_CO_TRY(revision);
   co_return {};
 }
 

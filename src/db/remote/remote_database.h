@@ -17,6 +17,7 @@
 #include "base/task.h"
 #include "db/remote/connection.h"
 #include "db/remote/in_flight.h"
+#include "db/remote/mirror/process_mirror.h"
 #include "db/write/database_identity.h"
 #include "db/write/keyspaces.h"
 #include "firn/event.h"
@@ -35,8 +36,9 @@ class RemoteDatabase {
     Keyspaces::Reference root{};
     bool is_read_only = false;
     std::function<void(const Event&)> on_event{};
+    std::optional<MirrorSetup> mirror{};
   };
-  explicit RemoteDatabase(Setup setup) : setup_(std::move(setup)) {}
+  explicit RemoteDatabase(Setup setup);
 
   Connection& connection() const { return *setup_.connection; }
   const Clock& clock() const { return *setup_.clock; }
@@ -44,6 +46,9 @@ class RemoteDatabase {
   // object, even if another handle has the same keyspace.
   const Keyspaces::Reference& root() const { return setup_.root; }
   const void* identity() const { return identity_; }
+  // Both are null unless the URL asks for a mirror. The first call in a process starts it.
+  MirrorKeeper* mirror_keeper() const { return mirror_ != nullptr ? &mirror_->keeper() : nullptr; }
+  Mirror* mirror() const { return mirror_ != nullptr ? &mirror_->keeper().mirror() : nullptr; }
 
   Result<void> CheckOpen() const;
   void Close();
@@ -60,10 +65,9 @@ class RemoteDatabase {
                           InFlight<ReadResponse>* early = nullptr) const;
   Task<void> Write(std::vector<Mutation> mutations, WriteOptions options) const;
   Task<void> Commit(const CommitRequest& request) const;
-  // The highest revision of a successful Write or Commit, or 0. A copy of the store at this
-  // revision has all those writes. A write with an unknown outcome does not count, even if it is
-  // settled later.
-  std::uint64_t written_revision() const { return written_revision_; }
+  Result<WriteOutcome> Settle(std::string_view write_id) const;
+  // The next read sees every write that was acknowledged before this call.
+  void CatchUp() const;
 
  private:
   Result<void> CheckWritable() const;
@@ -71,7 +75,7 @@ class RemoteDatabase {
   const Setup setup_;
   const void* const identity_ = NewDatabaseIdentity();
   std::atomic<bool> is_closed_{false};
-  mutable std::atomic<std::uint64_t> written_revision_{0};
+  const std::unique_ptr<ProcessMirror> mirror_;
 };
 
 }  // namespace firn::remote

@@ -171,7 +171,7 @@ class MergedRows final : public PagedIterator {
   // Without a read, the transaction does not know the cluster's time.
   std::uint64_t NowMs() const {
     const ReadView& view = stored_.view();
-    return view.snapshot() != nullptr
+    return view.point().cluster_id != 0
                ? view.point().time_ms
                : static_cast<std::uint64_t>(view.database().clock().UnixNow().count());
   }

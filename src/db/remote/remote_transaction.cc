@@ -11,10 +11,11 @@
 namespace firn::remote {
 
 RemoteTransaction::RemoteTransaction(const std::shared_ptr<RemoteDatabase>& remote,
-                                     std::shared_ptr<Hold> hold, FirstKeys likely_keys)
+                                     std::shared_ptr<Hold> hold, FirstKeys likely_keys,
+                                     ReadView::Use use)
     : OpenTransaction(remote->identity()),
       hold_(std::move(hold)),
-      view_(std::make_shared<ReadView>(remote, ReadView::Use::kTransaction, hold_)),
+      view_(std::make_shared<ReadView>(remote, use, hold_)),
       likely_keys_(std::move(likely_keys)) {}
 
 void RemoteTransaction::EndHold() {
@@ -168,7 +169,8 @@ Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
 Task<void> RemoteTransaction::SendCommit(WriteOptions options) {
   FIRN_CO_TRY(failure);
   if (mutations_.empty() && !view_->is_lost()) {
-    co_return {};  // Read-only: all reads came from one snapshot.
+    has_validated_ = true;
+    co_return co_await view_->Validate();  // Read-only: all reads came from one state.
   }
   FIRN_CO_TRY(CheckUsable());
   FIRN_CO_TRY(ApplyWriteOptions(options, std::span(mutations_).first(mutations_without_options_)));
@@ -187,6 +189,11 @@ Task<void> RemoteTransaction::SendCommit(WriteOptions options) {
   }
   has_conflicted_ = !committed && committed.error().code == ErrorCode::kConflict;
   co_return committed;
+}
+
+Task<void> RemoteTransaction::ValidateFailure() {
+  return has_sent_commit_ || std::exchange(has_validated_, true) ? ReadyTask<void>({})
+                                                                 : view_->Validate();
 }
 
 TransactionKeys RemoteTransaction::UsedKeys() const {

@@ -29,7 +29,8 @@ class RemoteTransaction final : public internal::OpenTransaction {
   // Opens its snapshot with the first read. A get of one of `likely_keys` also fetches the others
   // of its keyspace, so that a repeated attempt is short. `hold` may be null.
   explicit RemoteTransaction(const std::shared_ptr<RemoteDatabase>& remote,
-                             std::shared_ptr<Hold> hold = nullptr, FirstKeys likely_keys = {});
+                             std::shared_ptr<Hold> hold = nullptr, FirstKeys likely_keys = {},
+                             ReadView::Use use = ReadView::Use::kTransaction);
   ~RemoteTransaction() override { EndHold(); }
   // Requires a transaction on a cluster.
   static RemoteTransaction& Of(Transaction& transaction) {
@@ -49,6 +50,9 @@ class RemoteTransaction final : public internal::OpenTransaction {
   Task<Values> ReadKeys(std::span<const std::string_view> keys, ReadMode mode);
   std::unique_ptr<PagedIterator> NewPagedIterator(const ScanOptions& options);
   Task<void> SendCommit(WriteOptions options);
+  // Call it before an attempt's error is reported, because old reads may have caused that. Returns
+  // the error to report instead, if there is one.
+  Task<void> ValidateFailure();
 
   void EndHold();
   ReadView& view() const { return *view_; }
@@ -82,6 +86,7 @@ class RemoteTransaction final : public internal::OpenTransaction {
   FirstKeys first_keys_;
   FirstKeys likely_keys_;
   bool has_sent_commit_ = false;
+  bool has_validated_ = false;  // Or has tried to.
   bool has_conflicted_ = false;
   std::chrono::nanoseconds run_time_{0};
 };

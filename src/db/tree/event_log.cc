@@ -57,6 +57,7 @@ std::string_view Name(Event::Kind kind) {
     case Event::Kind::kSpaceAgain: return "space again";
     case Event::Kind::kReadOnly: return "read-only";
     case Event::Kind::kArchive: return "archive";
+    case Event::Kind::kMirror: return "mirror";
   }
   return "unknown";
 }
