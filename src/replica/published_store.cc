@@ -29,6 +29,7 @@ void PublishedStore::SetStore(const StateMachine& machine) {
     cluster_level_ = machine.cluster_level();
     keyspace_count_ = machine.keyspace_count();
     now_.key_counts = machine.key_counts();
+    recent_changes_ = machine.recent_changes();
     if (std::exchange(now_.engine, machine.shared_engine()) == machine.shared_engine()) {
       return;
     }
@@ -60,6 +61,19 @@ std::shared_ptr<Engine> PublishedStore::engine() {
   return copy.now.engine;
 }
 
+StoreView PublishedStore::OpenView(UnixTime now, UnixTime latest) {
+  std::shared_ptr<const Engine> store;
+  std::shared_ptr<const RecentChanges> recent_changes;
+  {
+    Copy& copy = copies_.OfThisThread();
+    MutexLock lock(copy.mutex);
+    Refresh(copy);
+    store = copy.now.engine;
+    recent_changes = copy.recent_changes;
+  }
+  return StoreView(std::move(store), now, latest, std::move(recent_changes));
+}
+
 EtcdNow PublishedStore::etcd() {
   Copy& copy = copies_.OfThisThread();
   MutexLock lock(copy.mutex);
@@ -75,6 +89,7 @@ void PublishedStore::Refresh(Copy& copy) {
   copy.version = version_;
   ShareWithOwnCount(now_.engine, copy.now.engine);
   ShareWithOwnCount(now_.key_counts, copy.now.key_counts);
+  ShareWithOwnCount(recent_changes_, copy.recent_changes);
   copy.now.state = now_.state;
   copy.now.term = now_.term;
   copy.now.leader = now_.leader;

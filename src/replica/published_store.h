@@ -12,6 +12,7 @@
 #include "base/mutex.h"
 #include "base/striped.h"
 #include "replica/replica.h"
+#include "replica/state/store_view.h"
 
 namespace firn {
 
@@ -22,6 +23,8 @@ class PublishedStore {
   void SetLeader(Term term, NodeId leader) FIRN_EXCLUDES(mutex_);
 
   std::shared_ptr<Engine> engine() FIRN_EXCLUDES(mutex_);
+  // The times are those of StoreView's constructor.
+  StoreView OpenView(UnixTime now = {}, UnixTime latest = {}) FIRN_EXCLUDES(mutex_);
   EtcdNow etcd() FIRN_EXCLUDES(mutex_);
   bool is_auth_enabled() const { return is_auth_enabled_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
@@ -34,6 +37,7 @@ class PublishedStore {
     Mutex mutex;  // Taken before mutex_.
     std::uint64_t version FIRN_GUARDED_BY(mutex) = 0;
     EtcdNow now FIRN_GUARDED_BY(mutex){};
+    std::shared_ptr<const RecentChanges> recent_changes FIRN_GUARDED_BY(mutex);
   };
 
   void Refresh(Copy& copy) FIRN_REQUIRES(copy.mutex) FIRN_EXCLUDES(mutex_);
@@ -48,6 +52,7 @@ class PublishedStore {
   std::atomic<std::size_t> keyspace_count_{0};
   Mutex mutex_;
   EtcdNow now_ FIRN_GUARDED_BY(mutex_){};
+  std::shared_ptr<const RecentChanges> recent_changes_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn

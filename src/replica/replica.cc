@@ -248,6 +248,7 @@ void Replica::CheckCatchUp() {
 }
 
 std::chrono::milliseconds Replica::ClusterNow() const { return TimeAt(clock_offset_); }
+std::chrono::milliseconds Replica::ClusterNowMax() const { return TimeAt(clock_offset_max_); }
 
 std::chrono::milliseconds Replica::TimeAt(std::chrono::microseconds offset) const {
   const nanoseconds monotonic = setup_->node.environment.scheduler->clock().Now();
@@ -255,9 +256,7 @@ std::chrono::milliseconds Replica::TimeAt(std::chrono::microseconds offset) cons
                                       offset);
 }
 
-StoreView Replica::OpenView() const {
-  return StoreView(engine(), ClusterNow(), TimeAt(clock_offset_max_));
-}
+StoreView Replica::OpenView() const { return store_->OpenView(ClusterNow(), ClusterNowMax()); }
 
 // A leader with a full disk commits no mark, but no write that could contradict the read either.
 void Replica::Refresh(const StoreView& view, ViewUse use,
@@ -271,7 +270,7 @@ void Replica::Refresh(const StoreView& view, ViewUse use,
       return Refresh(view, ViewUse::kStaleRead, reply);
     }
     if (status == CommandStatus::kDone && use == ViewUse::kFirstRead) {
-      return reply(status, StoreView(engine()));
+      return reply(status, store_->OpenView());
     }
     if (status == CommandStatus::kDone) {
       view.CatchUpWithLog();

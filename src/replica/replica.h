@@ -94,6 +94,8 @@ class Replica final : private DriverHost {
                const std::function<void(CommandStatus, const StoreView&)>& reply);
   // This member's estimate of the cluster's time, since 1970. Cheap.
   std::chrono::milliseconds ClusterNow() const;
+  // The latest that the cluster's time may be. Cheap.
+  std::chrono::milliseconds ClusterNowMax() const;
   // Calls `wake` as soon as the store has a write after `revision`, and otherwise like RetryLater.
   void AwaitWrite(std::uint64_t revision, const std::function<void()>& wake);
   // Calls `retry` as soon as a leader becomes known, and otherwise at the next tick or stop.

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/state/change_reader.h"
 
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "base/check.h"
 #include "replica/state/change_rows.h"
+#include "replica/state/recent_changes.h"
 
 namespace firn {
 namespace {
@@ -27,28 +27,34 @@ class ChangePager {
   Result<std::optional<ChangePage>> AddRow(std::string_view value) {
     const auto bytes = std::make_shared<const std::string>(value);
     FIRN_TRY_ASSIGN(const ChangeRow row, DecodeChangeRow(*bytes));
-    if (row.previous > revision_ || DropsPredecessor(row)) {
+    if (row.previous > revision_) {
       return std::optional(EndAtGap());
     }
     for (std::size_t i = 0; i < row.revisions.size(); ++i) {
-      if (row.revisions[i] <= revision_) {
-        continue;
+      FoundChange change{.revision = row.revisions[i],
+                         .time = row.time,
+                         .mutation = row.commit.mutations[i],
+                         .ends_commit = row.ends_commit && i + 1 == row.revisions.size(),
+                         .drops_keyspace = row.drops_keyspace};
+      if (const std::uint32_t number = change.mutation.span.keyspace; number != kDefaultKeyspace) {
+        change.keyspace_name = row.commit.keyspaces.at(number);
       }
-      if (const std::optional<FoundChange> change = Match(row, i)) {
-        Release(false);
-        if (!Admit(*change)) {
-          return std::optional(EndEarly());
-        }
-        held_ = change;
-        held_bytes_ = bytes;
+      if (const std::optional<ChangePage> page = AddChange(change, bytes)) {
+        return page;
       }
-      revision_ = row.revisions[i];
     }
-    scanned_bytes_ += value.size();
-    if (row.ends_commit) {
-      Release(true);
+    return NoteScanned(value.size());
+  }
+
+  // The same for a block of recent changes.
+  std::optional<ChangePage> AddBlock(const ChangeBlock& block) {
+    for (ChangeBlockReader changes(block); !changes.done();) {
+      const FoundChange* change = changes.Next();
+      if (const auto page = change != nullptr ? AddChange(*change, block.bytes) : EndAtGap()) {
+        return page;
+      }
     }
-    return !held_ && scanned_bytes_ >= kScannedBytesMax ? std::optional(EndEarly()) : std::nullopt;
+    return NoteScanned(block.bytes->size());
   }
 
   ChangePage EndAtGap() {
@@ -60,31 +66,52 @@ class ChangePager {
  private:
   ChangePage EndEarly() const { return {.revision = revision_, .has_more = true}; }
 
-  // A follower that opens its keyspace by name and resumes would otherwise miss this drop.
-  bool DropsPredecessor(const ChangeRow& row) const {
-    return row.drops_keyspace && query_.span &&
-           std::ranges::any_of(row.commit.keyspaces, [this](const auto& dropped) {
-             return dropped.second == query_.keyspace_name && dropped.first < query_.span->keyspace;
-           });
+  // The change points into `bytes`.
+  std::optional<ChangePage> AddChange(const FoundChange& change,
+                                      const std::shared_ptr<const std::string>& bytes) {
+    if (change.revision <= revision_) {
+      return std::nullopt;
+    }
+    if (DropsPredecessor(change)) {
+      return EndAtGap();
+    }
+    if (const std::optional<FoundChange> matched = Match(change)) {
+      Release(false);
+      if (!Admit(*matched)) {
+        return EndEarly();
+      }
+      held_ = matched;
+      held_bytes_ = bytes;
+    }
+    revision_ = change.revision;
+    if (change.ends_commit) {
+      Release(true);
+    }
+    return std::nullopt;
   }
 
-  std::optional<FoundChange> Match(const ChangeRow& row, std::size_t index) const {
-    FoundChange change{.revision = row.revisions[index],
-                       .time = row.time,
-                       .mutation = row.commit.mutations[index],
-                       .drops_keyspace = row.drops_keyspace};
-    Span& span = change.mutation.span;
-    if (span.keyspace != kDefaultKeyspace) {
-      change.keyspace_name = row.commit.keyspaces.at(span.keyspace);
+  std::optional<ChangePage> NoteScanned(std::size_t bytes) {
+    scanned_bytes_ += bytes;
+    return !held_ && scanned_bytes_ >= kScannedBytesMax ? std::optional(EndEarly()) : std::nullopt;
+  }
+
+  // A follower that opens its keyspace by name and resumes would otherwise miss this drop.
+  bool DropsPredecessor(const FoundChange& change) const {
+    return change.drops_keyspace && query_.span && change.keyspace_name == query_.keyspace_name &&
+           change.mutation.span.keyspace < query_.span->keyspace;
+  }
+
+  std::optional<FoundChange> Match(const FoundChange& change) const {
+    if (!query_.span) {
+      return change;
     }
-    if (query_.span) {
-      const std::optional<Span> shared = Intersect(span, *query_.span);
-      if (!shared || change.keyspace_name != query_.keyspace_name) {
-        return std::nullopt;
-      }
-      span = *shared;
+    const std::optional<Span> shared = Intersect(change.mutation.span, *query_.span);
+    if (!shared || change.keyspace_name != query_.keyspace_name) {
+      return std::nullopt;
     }
-    return change;
+    FoundChange cut = change;
+    cut.mutation.span = *shared;
+    return cut;
   }
 
   bool Admit(const FoundChange& change) {
@@ -112,7 +139,46 @@ class ChangePager {
   std::shared_ptr<const std::string> held_bytes_;
 };
 
+bool MayReadRecent(const StoreView& view, const ChangeQuery& query) {
+  return query.accepts_recent && view.recent_changes() != nullptr;
+}
+
+RecentChanges::Found FindRecent(const StoreView& view, const ChangeQuery& query,
+                                std::uint64_t after) {
+  return view.recent_changes()->FindBlocks(
+      after, view.revision(),
+      query.span ? MaskOfKeyspace(query.span->keyspace) : kAllKeyspacesMask);
+}
+
+ChangePage ReadRecent(const StoreView& view, const ChangeQuery& query,
+                      const std::function<void(const FoundChange&)>& visit) {
+  ChangePager pager(query, query.after, visit);
+  for (std::uint64_t after = query.after;;) {
+    const RecentChanges::Found found = FindRecent(view, query, after);
+    if (found.is_lost) {
+      return pager.EndAtGap();
+    }
+    for (const ChangeBlock& block : found.blocks) {
+      if (const std::optional<ChangePage> page = pager.AddBlock(block)) {
+        return *page;
+      }
+    }
+    after = found.searched_up_to;
+    if (after == view.revision()) {
+      return {.revision = after};
+    }
+  }
+}
+
 }  // namespace
+
+bool HasNoNewChanges(const StoreView& view, const ChangeQuery& query) {
+  if (!MayReadRecent(view, query) || query.after > view.revision()) {
+    return false;
+  }
+  const RecentChanges::Found found = FindRecent(view, query, query.after);
+  return !found.is_lost && found.blocks.empty() && found.searched_up_to == view.revision();
+}
 
 Result<ChangePage> ReadChanges(const StoreView& view, const ChangeQuery& query,
                                const std::function<void(const FoundChange&)>& visit) {
@@ -121,7 +187,8 @@ Result<ChangePage> ReadChanges(const StoreView& view, const ChangeQuery& query,
   }
   FIRN_TRY_ASSIGN(const DatabaseRow database, view.ReadDatabase());
   if (!database.keeps_changes()) {
-    return ChangePage{.loss = ChangePage::Loss::kNotKept};
+    return MayReadRecent(view, query) ? ReadRecent(view, query, visit)
+                                      : ChangePage{.loss = ChangePage::Loss::kNotKept};
   }
   // A follower at revision 0 has an empty copy.
   const std::uint64_t after = query.after == 0 ? database.empty_at : query.after;

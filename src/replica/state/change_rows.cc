@@ -96,8 +96,9 @@ void ChangeWriter::EndRow(bool ends_commit) {
 void ChangeWriter::Finish() {
   constexpr std::size_t kBytesForOtherRows = std::size_t{8} << 20;
   if (row_.revisions.empty()) {
-    return;
+    return batch_.recent_changes.EndCommit();
   }
+  batch_.recent_changes.NoteGap();
   EndRow(true);
   for (EncodedRow& row : ended_) {
     const std::string value = std::move(row.value);

@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,12 +35,12 @@ struct ChangeRow {
 std::string ChangeRowKey(std::uint64_t revision);
 Result<ChangeRow> DecodeChangeRow(std::string_view bytes);
 
-// Writes the changes of one command as one or more rows, after its operations. It does nothing
-// unless the database keeps changes. Only the current row is decoded, so a wide commit takes little
-// more memory than the bytes of its rows.
+// Writes the changes of one command as one or more rows, after its operations. If the database
+// keeps no changes, they become recent changes instead. Only the current row is decoded, so a wide
+// commit takes little more memory than the bytes of its rows.
 class ChangeWriter {
  public:
-  using KeyspaceNames = std::map<std::uint32_t, std::string_view>;
+  using KeyspaceNames = ChangeBlockWriter::KeyspaceNames;
 
   // The names, and the bytes of each mutation, must outlive the writer.
   ChangeWriter(DatabaseRow& database, GroupBatch& batch, const KeyspaceNames& keyspaces,
@@ -51,6 +50,8 @@ class ChangeWriter {
   void Add(const Mutation& mutation, std::uint64_t revision) {
     if (database_.keeps_changes()) {
       AddToRow(mutation, revision);
+    } else {
+      batch_.recent_changes.AddChange(mutation, revision, keyspaces_, row_.drops_keyspace);
     }
   }
   // Call once, after the command's last operation.

@@ -170,7 +170,7 @@ Result<Outcome> DatabaseWriter::RunWrite(const Command& command, GroupBatch& bat
       batch.cluster_level_row = operation.value;
     } else if (operation.key == kOriginKey) {
       batch.origin_row = operation.value;
-    } else if (row_.keeps_changes() && !operation.key.starts_with(kReservedPrefix)) {
+    } else if (!operation.key.starts_with(kReservedPrefix)) {
       changes.Add(MutationOf(operation), batch.NextRevision() + count);
     }
     append_limit_.NoteWrite(operation);
@@ -293,9 +293,10 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
     if (command.kind == kKeepChanges || command.keep_changes_for > row_.keep_changes_for) {
       row_.keep_changes_for = command.keep_changes_for;
     }
-    if (!has_kept) {
+    if (!has_kept && row_.keeps_changes()) {
       FIRN_TRY(StartChanges(batch));
-    } else if (!row_.keeps_changes()) {
+    } else if (has_kept && !row_.keeps_changes()) {
+      RestartChanges(batch);
       batch.Write({Kind::kRangeDelete, ChangeRowKey(0), ChangeRowKey(batch.NextRevision())});
     }
     return batch.OutcomeOf(Outcome::Code::kApplied);
@@ -317,7 +318,7 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
 
 Result<void> DatabaseWriter::StartChanges(GroupBatch& batch) {
   RestartChanges(batch);
-  if (row_.keeps_changes() && keyspace_count() == 0) {
+  if (keyspace_count() == 0) {
     const CommitCommand no_keys{.checks = {{Span{.is_range = true}}}};
     FIRN_TRY_ASSIGN(const bool is_empty, AreReadsCurrent(no_keys, batch, row_.has_keyspaces));
     row_.empty_at = is_empty ? row_.last_change : 0;
@@ -367,7 +368,8 @@ Outcome DatabaseWriter::WriteKeyspace(std::string_view name, const KeyspaceRow& 
   return batch.OutcomeOf(Outcome::Code::kApplied);
 }
 
-void DatabaseWriter::RestartChanges(const GroupBatch& batch) {
+void DatabaseWriter::RestartChanges(GroupBatch& batch) {
+  batch.recent_changes.NoteGap();
   if (row_.keeps_changes()) {
     row_.last_change = batch.LastRevision();
     row_.empty_at = 0;

@@ -35,7 +35,7 @@ class DatabaseWriter {
 
   Result<Outcome> Run(const Command& command, GroupBatch& batch);
   // Makes all followers of changes start again.
-  void RestartChanges(const GroupBatch& batch);
+  void RestartChanges(GroupBatch& batch);
   // Call after the last command.
   void FinishGroup(GroupBatch& batch);
 

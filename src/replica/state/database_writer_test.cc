@@ -5,6 +5,7 @@
 #include <array>
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "replica/consistency_checker.h"
 #include "replica/state/change_reader.h"
 #include "replica/state/needed_rows.h"
+#include "replica/state/recent_changes.h"
 #include "replica/state/state_machine_testing.h"
 #include "replica/state/store_view.h"
 #include "replica/types/commit_list.h"
@@ -66,7 +68,10 @@ class DatabaseWriterTest : public testing::Test {
     Mutate({});
   }
 
-  StoreView View(UnixTime now = {}) { return StoreView(replica_.machine().shared_engine(), now); }
+  StoreView View(UnixTime now = {}) {
+    return StoreView(replica_.machine().shared_engine(), now, {},
+                     replica_.machine().recent_changes());
+  }
   static std::string Content(const StoreView& view, const Span& span = kAll, bool reverse = false) {
     std::string text;
     for (SpanCursor rows = view.Scan(span, {.reverse = reverse}); rows.valid(); rows.Next()) {
@@ -534,6 +539,130 @@ TEST_F(DatabaseWriterTest, TurningTheFeedOffDeletesIt) {
   EXPECT_GT(replica_.Content().size(), rows);
   KeepChanges(0h);
   EXPECT_EQ(replica_.Content().size(), rows);
+}
+
+class RecentChangesTest : public DatabaseWriterTest {
+ protected:
+  std::string Recent(ChangeQuery query, Loss loss = Loss::kNone) {
+    query.accepts_recent = true;
+    const bool is_quiet = HasNoNewChanges(View(), query);
+    std::string text = Follow(query, loss);
+    EXPECT_TRUE(!is_quiet || (text.empty() && loss == Loss::kNone));
+    return text;
+  }
+  static ChangeQuery InKeyspace(std::uint64_t after, std::uint32_t number, std::string_view name) {
+    return {.after = after, .span = Span::Range(number, "", std::nullopt), .keyspace_name = name};
+  }
+  std::uint64_t Put(std::string_view key, std::string_view value = "1") {
+    Mutate({{kPut, Key(key), value}});
+    return View().revision();
+  }
+};
+
+TEST_F(RecentChangesTest, PagesHaveWholeCommitsUpToTheView) {
+  Manage({.name = "n"});
+  const std::string large(70'000, 'x');
+  ApplyGroup({CommitOf({.keyspaces = {{1, "n"}},
+                        .mutations = {{kPut, Span::Key(1, "m"), large},
+                                      {kPut, Key("b"), large},
+                                      {kAdd, Key("c"), "1"}}}),
+              WriteOf(Keep(EncodeTimeMark())), WriteOf(Keep(PutOf("d", "1")))});
+  const StoreView old = View();
+  Mutate({{kDelete, Span::Range(0, "a", "z")}});
+  for (const std::size_t count : {1u, 2u, 100u}) {
+    EXPECT_EQ(Recent({.count_max = count}), "mbc.d.a.");
+    EXPECT_EQ(Recent({.span = Key("b"), .count_max = count}), "b.b.");
+  }
+  EXPECT_EQ(Recent(InKeyspace(0, 1, "n")), "m.");
+  EXPECT_EQ(Recent(InKeyspace(0, 1, "other")), "");
+  ChangeQuery query{.after = old.revision(), .accepts_recent = true};
+  EXPECT_EQ(ReadChanges(old, query, [](const FoundChange&) { ADD_FAILURE(); }).value().revision,
+            old.revision());
+  EXPECT_FALSE(HasNoNewChanges(View(), query));
+  query.span = Span::Key(1, "m");
+  EXPECT_TRUE(HasNoNewChanges(View(), query));
+  Follow({}, Loss::kNotKept);
+  Recent({.after = View().revision() + 1}, Loss::kFuture);
+}
+
+TEST_F(RecentChangesTest, ALossConcernsOnlyTheKeyspacesThatWereWritten) {
+  Manage({.name = "n"});
+  const std::string value(kRecentChangeBytesMax / 3, 'x');
+  const std::uint64_t first = Put("a", value);
+  Put("b", value);
+  const std::uint64_t third = Put("c", value);
+  Recent({}, Loss::kMissed);
+  EXPECT_EQ(Recent({.after = first}), "b.c.");
+  Mutate({{kPut, Key("a"), value}, {kPut, Key("b"), value}, {kPut, Key("c"), value}});
+  Recent({.after = third}, Loss::kMissed);
+  Recent({.after = View().revision()});
+  Recent(InKeyspace(0, 1, "n"));
+}
+
+TEST_F(RecentChangesTest, AFollowerLearnsOfEveryGap) {
+  const auto expect_gap = [this](const std::function<void()>& cause) {
+    const std::uint64_t before = Put("a");
+    cause();
+    const std::uint64_t after = Put("b");
+    Recent({.after = before}, Loss::kMissed);
+    Put("c");
+    EXPECT_EQ(Recent({.after = after}), "c.");
+  };
+  expect_gap([this] { KeepChanges(1h); });
+  expect_gap([this] { KeepChanges(0h); });
+  time_.now += 2h;
+  expect_gap([this] {
+    time_.now -= 2h;
+    EXPECT_EQ(Commit({.checks = {{Key("absent"), 1}}}), kConditionFailed);  // It writes nothing.
+  });
+  const std::uint64_t before = Put("a");
+  KeepChanges(0h);
+  Recent({.after = before});
+}
+
+TEST_F(RecentChangesTest, ADropEndsItsKeyspaceAndIsALossForTheNextOne) {
+  Manage({.name = "n"});
+  Manage({.kind = KeyspaceCommand::Kind::kDrop, .name = "n", .number = 1});
+  Manage({.name = "n"});
+  EXPECT_EQ(Recent(InKeyspace(0, 1, "n")), ".");
+  Recent(InKeyspace(0, 2, "n"), Loss::kMissed);
+}
+
+TEST_F(RecentChangesTest, OnlyACurrentFollowerOutlastsARestart) {
+  const std::uint64_t behind = Put("a");
+  const std::uint64_t current = Put("b");
+  ReplicaState restored = replica_.machine().state();
+  restored.index.value += 1000;
+  replica_.machine().StartNewHistory(restored, time_.now).value();
+  replica_.engine().Flush().value();
+  Random random(1);
+  replica_.Crash({}, random);
+  Recent({.after = current});
+  Put("c");
+  EXPECT_EQ(Recent({.after = current}), "c.");
+  for (const std::uint64_t after : {std::uint64_t{0}, behind, current + (100 << kOrdinalBits)}) {
+    Recent({.after = after}, Loss::kMissed);
+  }
+}
+
+TEST(RecentChanges, CountsARepeatedGroupOnceAndSmallGroupsWithTheirOverhead) {
+  RecentChanges recent(0, 1);
+  ChangeBlockWriter changes;
+  const auto add = [&](std::uint64_t revision) {
+    changes.AddChange({.span = Span::Key(kDefaultKeyspace, "k")}, revision, {}, false);
+    changes.EndCommit();
+    recent.AddGroup(revision, 1, changes);
+  };
+  add(1);
+  add(1);
+  EXPECT_EQ(recent.FindBlocks(0, 1, kAllKeyspacesMask).blocks.size(), 1u);
+  EXPECT_TRUE(recent.FindBlocks(0, 2, kAllKeyspacesMask).is_lost);
+  constexpr std::uint64_t kGroups = kRecentChangeBytesMax / 100;
+  for (std::uint64_t revision = 2; revision <= kGroups; ++revision) {
+    add(revision);
+  }
+  EXPECT_TRUE(recent.FindBlocks(0, kGroups, kAllKeyspacesMask).is_lost);
+  EXPECT_FALSE(recent.FindBlocks(kGroups / 2, kGroups, kAllKeyspacesMask).is_lost);
 }
 
 TEST_F(DatabaseWriterTest, CheckedRangesReachTheMembersWithColdTables) {

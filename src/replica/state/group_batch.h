@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "replica/state/change_blocks.h"
 #include "replica/state/group_reader.h"
 #include "replica/state/group_writes.h"
 #include "replica/types/span.h"
@@ -39,6 +40,7 @@ struct GroupBatch {
   UnixTime time{0};
   std::chrono::milliseconds uncertainty{0};  // See ClusterTime.
   std::optional<GroupReader> stored;
+  ChangeBlockWriter recent_changes;
   // The rows that StateMachine caches, if the last command wrote them.
   std::optional<std::string_view> cluster_level_row;
   std::optional<std::string_view> origin_row;

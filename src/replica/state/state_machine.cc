@@ -18,6 +18,7 @@
 #include "replica/state/etcd_rows.h"
 #include "replica/state/group_batch.h"
 #include "replica/state/historical_reader.h"
+#include "replica/state/recent_changes.h"
 #include "replica/types/origin.h"
 
 namespace firn {
@@ -54,7 +55,11 @@ struct StateMachine::Group : GroupBatch {
 
 StateMachine::StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions,
                            ReplicaState state)
-    : engine_(std::move(engine)), sessions_(std::move(sessions)), state_(std::move(state)) {}
+    : engine_(std::move(engine)),
+      sessions_(std::move(sessions)),
+      state_(std::move(state)),
+      recent_changes_(std::make_shared<RecentChanges>(engine_->LatestSequence().value,
+                                                      FirstRevisionAfter(state_))) {}
 
 StateMachine::~StateMachine() = default;
 
@@ -129,6 +134,7 @@ Result<StateMachine::Applied> StateMachine::Apply(
   group.first_revision = FirstRevisionAfter(state_);
   group.commands.swap(spare_commands_);
   group.operations.swap(spare_operations_);
+  std::swap(group.recent_changes, spare_changes_);
   if (!entry.data.empty()) {
     std::vector<Command>& commands = group.commands;
     FIRN_TRY_ASSIGN(const GroupHeader header, DecodeGroup(entry.data, commands));
@@ -147,6 +153,7 @@ Result<StateMachine::Applied> StateMachine::Apply(
       group.stamp = Stamp{.time = *local_time};
     }
     SetTime(header, group);
+    group.recent_changes.BeginGroup(group.time, entry.data.size());
     applied.outcomes.resize(commands.size());
     for (std::size_t i = 0; i < commands.size(); ++i) {
       FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
@@ -174,6 +181,7 @@ Result<StateMachine::Applied> StateMachine::Apply(
 // The limit also bounds the commands, because each reserves kAddedBytesPerCommand.
 void StateMachine::KeepBuffers(Group& group) {
   constexpr std::size_t kSpareBytesMax = std::size_t{256} << 10;
+  std::swap(group.recent_changes, spare_changes_);
   if (group.operations.capacity() <= kSpareBytesMax) {
     group.commands.clear();
     group.operations.clear();
@@ -211,6 +219,7 @@ Result<void> StateMachine::DeleteRowsBelowFloor(UnixTime now) {
     }
     Group group;
     group.first_revision = engine_->LatestSequence().Next().value;
+    group.recent_changes.NoteGap();
     const auto rows = engine_->NewSequencedIterator(rest);
     rows->SkipValues();
     for (rows->SeekToFirst(); rows->valid() && group.operations.size() < kBatchBytes;
@@ -242,7 +251,8 @@ Result<void> StateMachine::StartNewHistory(ReplicaState state, UnixTime now) {
 }
 
 // Hands the group's writes and the resulting state to the engine.
-Result<void> StateMachine::Commit(const Group& group) {
+Result<void> StateMachine::Commit(Group& group) {
+  recent_changes_->AddGroup(group.first_revision, group.count, group.recent_changes);
   if (group.count == 0) {
     return NoteApplied();
   }

@@ -21,6 +21,7 @@
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "raft/membership.h"
+#include "replica/state/change_blocks.h"
 #include "replica/state/read_retry.h"
 #include "replica/state/replica_state.h"
 #include "replica/state/session_table.h"
@@ -30,6 +31,7 @@
 namespace firn {
 
 class DatabaseWriter;
+class RecentChanges;
 
 class StateMachine {
  public:
@@ -77,6 +79,7 @@ class StateMachine {
   Engine& engine() const { return *engine_; }
   const std::shared_ptr<Engine>& shared_engine() const { return engine_; }
   const std::shared_ptr<etcd::KeyCounts>& key_counts() const { return key_counts_; }
+  std::shared_ptr<const RecentChanges> recent_changes() const { return recent_changes_; }
   const SessionTable& sessions() const { return sessions_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
   // The row of origin.h, or 0. It changes only together with the level.
@@ -103,7 +106,7 @@ class StateMachine {
     return {.user = author.user, .now_ms = state_.clock_ms};
   }
   Result<Outcome> RunEtcd(const Command& command, Group& group);
-  Result<void> Commit(const Group& group);
+  Result<void> Commit(Group& group);
   void KeepBuffers(Group& group);
   void Advance(const LogEntry& entry, const Applied& applied);
   // Hands the state to the engine without a write. The next flush persists it.
@@ -117,12 +120,14 @@ class StateMachine {
   ReplicaState state_;
   const std::shared_ptr<etcd::KeyCounts> key_counts_ =
       std::make_shared<etcd::KeyCounts>(state_.etcd);
+  const std::shared_ptr<RecentChanges> recent_changes_;
   // These two are cached from their rows.
   std::uint64_t cluster_level_ = 0;
   std::uint64_t recorded_origin_ = 0;
   // Empty buffers that the next entry reuses.
   std::vector<Command> spare_commands_;
   std::string spare_operations_;
+  ChangeBlockWriter spare_changes_;
 };
 
 }  // namespace firn

@@ -11,8 +11,10 @@
 
 namespace firn {
 
-StoreView::StoreView(std::shared_ptr<const Engine> engine, UnixTime now, UnixTime latest)
+StoreView::StoreView(std::shared_ptr<const Engine> engine, UnixTime now, UnixTime latest,
+                     std::shared_ptr<const RecentChanges> recent_changes)
     : engine_(std::move(engine)),
+      recent_changes_(std::move(recent_changes)),
       snapshot_(engine_->for_replica().TakeTimedSnapshot()),
       opened_at_(now),
       due_(std::make_shared<std::atomic<UnixTime>>(std::max(now, latest))) {}

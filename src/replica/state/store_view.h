@@ -29,16 +29,23 @@
 
 namespace firn {
 
+class RecentChanges;
+
 class StoreView {
  public:
   // No key that expires by `now` may be returned. 0 accepts the applied time. If it may be as late
   // as `latest`, the log decides about the keys that expire in between.
-  explicit StoreView(std::shared_ptr<const Engine> engine, UnixTime now = {}, UnixTime latest = {});
+  explicit StoreView(std::shared_ptr<const Engine> engine, UnixTime now = {}, UnixTime latest = {},
+                     std::shared_ptr<const RecentChanges> recent_changes = nullptr);
 
   const Engine& engine() const { return *engine_; }
   const Snapshot& snapshot() const { return snapshot_; }
   std::uint64_t revision() const { return snapshot_.sequence(); }
   UnixTime time() const;
+  // Those of the view's own store. Null unless a replica has opened the view.
+  const RecentChanges* recent_changes() const { return recent_changes_.get(); }
+  // A read that meets a key which expires by this time must be repeated.
+  UnixTime due() const { return *due_; }
 
   bool MustReadAgain(UnixTime time_before) const;
   // These hide the keys that had expired when the view was opened. Earlier reads met none of them,
@@ -74,6 +81,7 @@ class StoreView {
   Result<void> CheckNotTaken(const Span& key) const;
 
   std::shared_ptr<const Engine> engine_;
+  std::shared_ptr<const RecentChanges> recent_changes_;
   Snapshot snapshot_;
   UnixTime opened_at_;
   std::shared_ptr<std::atomic<UnixTime>> due_;  // Its upper bound. 0 once it has caught up.

@@ -36,7 +36,7 @@ bool FitsEngine(const Mutation& mutation) {
 }
 
 // Decodes what follows the span. Returns false if it is malformed.
-bool TakeMutation(Decoder& in, Mutation& mutation) {
+bool TakeAfterSpan(Decoder& in, Mutation& mutation) {
   const auto head = in.Little<std::uint8_t>();
   mutation.kind = static_cast<Mutation::Kind>(head & 15);
   mutation.expiry = static_cast<Mutation::Expiry>(head >> 4);
@@ -92,7 +92,7 @@ template <typename Visit>
       return MalformedCommand("span");
     }
     Mutation mutation{.span = *span};
-    if (!TakeMutation(in, mutation)) {
+    if (!TakeAfterSpan(in, mutation)) {
       return MalformedCommand("mutation");
     }
     visit(mutation, total);
@@ -168,13 +168,19 @@ Result<CommitCommand> DecodeCommit(std::string_view bytes) {
   return commit;
 }
 
-[[gnu::flatten]] Mutation EncodedMutations::TakeCheckedMutation(Decoder& in) {
+[[gnu::flatten]] std::optional<Mutation> TakeMutation(Decoder& in) {
   const std::optional<Span> span = TakeSpan(in);
-  FIRN_CHECK(span.has_value());
+  if (!span) {
+    return std::nullopt;
+  }
   Mutation mutation{.span = *span};
-  const bool is_valid = TakeMutation(in, mutation);
-  FIRN_CHECK(is_valid);
-  return mutation;
+  return TakeAfterSpan(in, mutation) ? std::optional(mutation) : std::nullopt;
+}
+
+[[gnu::flatten]] Mutation EncodedMutations::TakeCheckedMutation(Decoder& in) {
+  const std::optional<Mutation> mutation = TakeMutation(in);
+  FIRN_CHECK(mutation.has_value());
+  return *mutation;
 }
 
 std::string Encode(const SplitCommit& commit) {

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -78,6 +79,8 @@ struct SplitCommit {
   EncodedMutations mutations;
 };
 void PutMutation(std::string& out, const Mutation& mutation);
+// Returns nullopt if it is malformed.
+std::optional<Mutation> TakeMutation(Decoder& in);
 std::string Encode(const SplitCommit& commit);
 // Decodes no mutation. Requires CheckDatabaseCommand to have passed.
 SplitCommit SplitCheckedCommit(std::string_view bytes);
