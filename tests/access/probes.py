@@ -242,11 +242,17 @@ def session(guarded):
 
 PUT_OWN = {"put": {"key": b"a/new", "value": b"x"}}
 STALE = {"consistency": {"stale": {}}}
+RECENT = {"accept_recent": True}
 OWN = [
     Probe("/firn.v1.EtcdService/Import", "", {"command": b"x"}),
     Probe(OWN_DATABASE + "Read", "nothing", {}, USERS),
     Probe(OWN_DATABASE + "Read", "own prefix", {"queries": [SPAN_A]}, READER),
     Probe(OWN_DATABASE + "Read", "own and all, stale", {"queries": [SPAN_A, SPAN_ALL], **STALE}),
+    Probe(OWN_DATABASE + "Read", "changes of own", {"changes": SPAN_A | RECENT}, READER),
+    Probe(OWN_DATABASE + "Read", "own, and changes of all",
+          {"queries": [SPAN_A], "changes": SPAN_ALL | RECENT}),
+    Probe(OWN_DATABASE + "Read", "changes of all keyspaces",
+          {"changes": {"all_keyspaces": True} | RECENT}),
     Probe(OWN_DATABASE + "Commit", "own key", commit_of(b"a/new"), WRITER),
     Probe(OWN_DATABASE + "Commit", "own and foreign", commit_of(b"a/new", b"b/named")),
     Probe(OWN_DATABASE + "Commit", "check of own", check_of(SPAN_A), READER),

@@ -20,6 +20,7 @@ firn_python_test(database.limits processes PYTEST limits_test.py)
 firn_python_test(database.loops processes PYTEST loops_test.py)
 firn_python_test(database.manual processes PYTEST manual_test.py)
 firn_python_test(database.members processes PYTEST members_test.py)
+firn_python_test(database.recent_changes processes PYTEST recent_changes_test.py)
 firn_python_test(database.relay processes PYTEST relay_test.py)
 firn_python_test(database.unknown_outcome processes PYTEST unknown_outcome_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/change_pages.h"
 
+#include <algorithm>
 #include <charconv>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -47,6 +49,23 @@ void SetOperation(const Mutation& mutation, v1::Mutation& message) {
   }
 }
 
+bool IsFromThisCluster(const KeyService& service, const v1::ChangesRequest& request) {
+  return request.cluster_id() == 0 || request.cluster_id() == service.replica.identity().cluster;
+}
+
+void SetPageEnd(const KeyService& service, const ChangePage& page, v1::ChangesResponse& response) {
+  response.set_revision(page.revision);
+  response.set_cluster_id(service.replica.identity().cluster);
+  response.set_has_more(page.has_more);
+}
+
+void SetClockBounds(const Replica& replica, const StoreView& view, v1::ReadResponse& response) {
+  const UnixTime now = std::max(replica.ClusterNow(), UnixTime{0});
+  const UnixTime latest = std::max({now, replica.ClusterNowMax(), view.due()});
+  response.set_clock_min_ms(static_cast<std::uint64_t>(now.count()));
+  response.set_clock_max_ms(static_cast<std::uint64_t>(latest.count()));
+}
+
 }  // namespace
 
 void SetChange(const FoundChange& found, v1::Change& change) {
@@ -73,7 +92,7 @@ std::optional<RpcError> PlanChangesHere(const KeyService& service,
   if (std::optional<RpcError> error = PlanChanges(request, service.limits, plan)) {
     return error;
   }
-  if (request.cluster_id() != 0 && request.cluster_id() != service.replica.identity().cluster) {
+  if (!IsFromThisCluster(service, request)) {
     return ChangesLost("the revision is from another cluster");
   }
   return std::nullopt;
@@ -90,10 +109,49 @@ std::optional<RpcError> ReadChangePage(const KeyService& service, const StoreVie
   if (page->loss != ChangePage::Loss::kNone) {
     return ChangesLost(DescribeLoss(page->loss, query.after));
   }
-  response.set_revision(page->revision);
-  response.set_cluster_id(service.replica.identity().cluster);
-  response.set_has_more(page->has_more);
+  SetPageEnd(service, *page, response);
   return std::nullopt;
+}
+
+// The page does not count towards the limit of the results. It fits into the room that the limit of
+// a message leaves for framing.
+void AddChangesToRead(DatabaseService& service, const StoreView& view,
+                      const v1::ChangesRequest& request, const ChangesPlan& plan,
+                      v1::ReadResponse& response) {
+  constexpr std::size_t kPageBytesMax = std::size_t{64} << 10;
+  if (IsFromThisCluster(service, request) && !service.keyspaces.Verify(view, plan.keyspaces)) {
+    ChangeQuery query = plan.query;
+    query.bytes_max = kPageBytesMax;
+    v1::ChangesResponse& changes = *response.mutable_changes();
+    bool fits = true;
+    const Result<ChangePage> page = ReadChanges(view, query, [&](const FoundChange& found) {
+      const Span& span = found.mutation.span;
+      fits =
+          fits && span.start.size() + span.end.value_or("").size() + found.mutation.value.size() <=
+                      kPageBytesMax;
+      if (fits) {
+        SetChange(found, *changes.add_changes());
+      }
+    });
+    if (fits && page && page->loss == ChangePage::Loss::kNone) {
+      SetPageEnd(service, *page, changes);
+    } else {
+      response.clear_changes();
+    }
+  }
+  SetClockBounds(service.replica, view, response);
+}
+
+bool AddNoChangesToRead(DatabaseService& service, const StoreView& view,
+                        const v1::ChangesRequest& request, const ChangesPlan& plan,
+                        v1::ReadResponse& response) {
+  if (!IsFromThisCluster(service, request) || !HasNoNewChanges(view, plan.query) ||
+      !service.keyspaces.VerifyInMemory(view, plan.keyspaces)) {
+    return false;
+  }
+  SetPageEnd(service, {.revision = view.revision()}, *response.mutable_changes());
+  SetClockBounds(service.replica, view, response);
+  return true;
 }
 
 }  // namespace firn::server

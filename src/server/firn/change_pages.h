@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The responses and errors that Changes and Follow share.
+// The responses and errors that Changes, Follow and Read share.
 #pragma once
 
 #include <chrono>
 #include <optional>
 
 #include "replica/state/change_reader.h"
+#include "server/firn/database_service.h"
 #include "server/firn/database_validation.h"
-#include "server/firn/key_service.h"
 
 namespace firn::server {
 
@@ -22,6 +22,15 @@ std::optional<RpcError> PlanChangesHere(const KeyService& service,
 // May wait for the disk. Does not verify the keyspace, whose changes outlive its drop.
 std::optional<RpcError> ReadChangePage(const KeyService& service, const StoreView& view,
                                        const ChangeQuery& query, v1::ChangesResponse& response);
+
+// These two answer a read that asks for changes, from the view of its results. The first may wait
+// for the disk. The second returns false if it would have to, or if there may be a new change.
+void AddChangesToRead(DatabaseService& service, const StoreView& view,
+                      const v1::ChangesRequest& request, const ChangesPlan& plan,
+                      v1::ReadResponse& response);
+bool AddNoChangesToRead(DatabaseService& service, const StoreView& view,
+                        const v1::ChangesRequest& request, const ChangesPlan& plan,
+                        v1::ReadResponse& response);
 
 void SetChange(const FoundChange& found, v1::Change& change);
 

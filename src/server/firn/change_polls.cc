@@ -115,8 +115,11 @@ bool ChangePolls::ServeMatching() {
       }
     }
   };
+  // Turning the feed off is a gap, which wakes all polls. So one that accepts no recent changes
+  // gets none.
   const ChangeQuery query{.after = read_up_to_,
-                          .count_max = ChangePushes::ChangesPerPageMax(parked_.size())};
+                          .count_max = ChangePushes::ChangesPerPageMax(parked_.size()),
+                          .accepts_recent = true};
   const Result<ChangePage> page = ReadChanges(service_.replica.OpenView(), query, match);
   if (!page || page->loss != ChangePage::Loss::kNone) {
     return false;

@@ -34,8 +34,15 @@ Access::Denial MayReadSpans(const AccessQuery& query, const Items& items) {
   return denial;
 }
 
-Access::Denial AuthorizeQueries(const AccessQuery& query, const v1::ReadRequest& request) {
-  return MayReadSpans(query, request.queries());
+Access::Denial AuthorizeChanges(const AccessQuery& query, const v1::ChangesRequest& request) {
+  return request.has_span() ? MayReadSpan(query, request.span())
+                            : MayReadAllKeyspaces(query.access());
+}
+
+Access::Denial AuthorizeRead(const AccessQuery& query, const v1::ReadRequest& request) {
+  const Access::Denial denial = MayReadSpans(query, request.queries());
+  return request.has_changes() ? FirstOf(denial, AuthorizeChanges(query, request.changes()))
+                               : denial;
 }
 
 Access::Denial AuthorizeCommit(const AccessQuery& query, const v1::CommitRequest& request) {
@@ -53,11 +60,6 @@ Access::Denial AuthorizeCommit(const AccessQuery& query, const v1::CommitRequest
     rpc::VisitElements(request, request.mutations(), check);
   }
   return denial;
-}
-
-Access::Denial AuthorizeChanges(const AccessQuery& query, const v1::ChangesRequest& request) {
-  return request.has_span() ? MayReadSpan(query, request.span())
-                            : MayReadAllKeyspaces(query.access());
 }
 
 // Whether the other actions change anything depends on the store, so KeyspaceCall checks that.
@@ -117,7 +119,7 @@ Access::Denial MayCommit(const Access& access, const v1::CommitRequest& request)
 std::span<const Method> DatabaseService::Methods() {
   static constexpr Method kMethods[] = {
       {.path = kReadPath,
-       .rule = OrStale(ByRequest<AuthorizeQueries>("read access to each span"), ReadsPastState),
+       .rule = OrStale(ByRequest<AuthorizeRead>("read access to each span"), ReadsPastState),
        .handler = DatabaseHandler<ReadCall, v1::ReadRequest, v1::ReadResponse>(),
        .group = RequestGroup::kGet,
        .list_limit = ReadListLimit},

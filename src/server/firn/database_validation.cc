@@ -161,6 +161,31 @@ void PlanHold(const v1::ReadRequest& request, RequestChecker& checker, ReadPlan&
   plan.hold_keyspaces = checker.TakeKeyspaces();
 }
 
+void CheckChanges(const v1::ChangesRequest& request, const Limits& limits, RequestChecker& checker,
+                  ChangesPlan& plan) {
+  checker.Require(request.has_span() || request.all_keyspaces(),
+                  "no scope: set span or all_keyspaces");
+  plan.query = {.after = request.after_revision(),
+                .keyspace_name = request.span().keyspace().name(),
+                .count_max = request.limit() == 0 ? SIZE_MAX : request.limit(),
+                .bytes_max = limits.page_bytes_max,
+                .accepts_recent = request.accept_recent()};
+  if (request.has_span()) {
+    plan.query.span = checker.CheckSpan(request.span(), plan.ends);
+  }
+  plan.keyspaces = checker.TakeKeyspaces();
+}
+
+void PlanChangesOfRead(const v1::ReadRequest& request, const Limits& limits,
+                       RequestChecker& checker, ReadPlan& plan) {
+  checker.Require(!request.has_snapshot() && !request.consistency().has_stale(),
+                  "changes need a linearizable read of the current state");
+  checker.Require(request.changes().limit() == 0 && request.changes().wait_ms() == 0,
+                  "the changes of a read accept neither limit nor wait_ms: use Changes");
+  plan.changes = std::make_unique<ChangesPlan>();
+  CheckChanges(request.changes(), limits, checker, *plan.changes);
+}
+
 }  // namespace
 
 CommitWork CommitWork::Of(const v1::CommitRequest& request) {
@@ -320,6 +345,9 @@ std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& l
                                  ReadPlan& plan, bool may_have_unknown_fields) {
   plan = {};
   RequestChecker checker(request, limits, may_have_unknown_fields);
+  if (request.has_changes()) {
+    PlanChangesOfRead(request, limits, checker, plan);
+  }
   if (request.has_hold()) {
     PlanHold(request, checker, plan);
   }
@@ -335,16 +363,7 @@ std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& l
 std::optional<RpcError> PlanChanges(const v1::ChangesRequest& request, const Limits& limits,
                                     ChangesPlan& plan) {
   RequestChecker checker(request, limits);
-  checker.Require(request.has_span() || request.all_keyspaces(),
-                  "no scope: set span or all_keyspaces");
-  plan.query = {.after = request.after_revision(),
-                .keyspace_name = request.span().keyspace().name(),
-                .count_max = request.limit() == 0 ? SIZE_MAX : request.limit(),
-                .bytes_max = limits.page_bytes_max};
-  if (request.has_span()) {
-    plan.query.span = checker.CheckSpan(request.span(), plan.ends);
-  }
-  plan.keyspaces = checker.TakeKeyspaces();
+  CheckChanges(request, limits, checker, plan);
   return checker.error();
 }
 

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -60,16 +61,6 @@ WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits);
 std::optional<RpcError> CheckExchange(const v1::ExchangeRequest& request,
                                       bool may_have_unknown_fields);
 
-struct ReadPlan {
-  PrefixEnds ends;
-  std::vector<Span> spans;  // One for each query.
-  KeyspaceNames keyspaces;
-  HoldCommand hold;
-  KeyspaceNames hold_keyspaces;
-};
-std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& limits,
-                                 ReadPlan& plan, bool may_have_unknown_fields = true);
-
 struct ChangesPlan {
   PrefixEnds ends;
   ChangeQuery query;
@@ -77,6 +68,17 @@ struct ChangesPlan {
 };
 std::optional<RpcError> PlanChanges(const v1::ChangesRequest& request, const Limits& limits,
                                     ChangesPlan& plan);
+
+struct ReadPlan {
+  PrefixEnds ends;
+  std::vector<Span> spans;  // One for each query.
+  KeyspaceNames keyspaces;
+  HoldCommand hold;
+  KeyspaceNames hold_keyspaces;
+  std::unique_ptr<ChangesPlan> changes;  // Null unless the read asks for them.
+};
+std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& limits,
+                                 ReadPlan& plan, bool may_have_unknown_fields = true);
 
 KeyspaceOptions OptionsOf(const v1::KeyspaceOptions& message);
 void SetKeyspaceInfo(std::string_view name, const KeyspaceRow& row, v1::KeyspaceInfo& message);

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "db/traced_multi_get.h"
+#include "server/firn/change_pages.h"
 #include "server/firn/query_reader.h"
 #include "server/firn/token_owners.h"
 
@@ -52,11 +53,16 @@ void ReadCall::ReadAtOwner(const RpcError& refusal) {
 }
 
 CachedReads::Outcome ReadCall::ReadWithoutView() {
-  return OpensSnapshot() ? CachedReads::Outcome::kNeedsSnapshot
-                         : ReadCached(*service_.replica.engine(), nullptr);
+  return OpensSnapshot() || plan_.changes != nullptr
+             ? CachedReads::Outcome::kNeedsSnapshot
+             : ReadCached(*service_.replica.engine(), nullptr);
 }
 
 bool ReadCall::ReadInMemory(const StoreView& view) {
+  if (plan_.changes != nullptr &&
+      !AddNoChangesToRead(service_, view, request_.changes(), *plan_.changes, response_)) {
+    return false;
+  }
   return ReadCached(view.engine(), &view.snapshot()) == CachedReads::Outcome::kRead;
 }
 
@@ -86,6 +92,10 @@ std::optional<RpcError> ReadCall::Read(const StoreView& view) {
                                                .clock = service_.clock},
                                               encoder);
   has_rest_ = encoder.has_rest();
+  if (plan_.changes != nullptr && !error && !call().is_over_budget()) {
+    AddChangesToRead(service_, view, request_.changes(), *plan_.changes, response_);
+    call().Reserve(encoder.size() + response_.ByteSizeLong());
+  }
   return error;
 }
 

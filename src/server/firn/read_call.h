@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One call of DatabaseService.Read: renewals, then the hold, the queries and the releases.
+// One call of DatabaseService.Read: renewals, then the hold, the queries, the changes and the
+// releases.
 #pragma once
 
 #include <memory>
