@@ -56,6 +56,7 @@ constexpr WireText<rpc::Cause> kTextsOfCauses[] = {
     {rpc::Cause::kUnknownMethod, "unknown method /firn.v1."},
     {rpc::Cause::kUnknownMethod, "unknown service firn.v1."},  // Go's gRPC.
     {rpc::Cause::kUnknownMethod, "unknown method /etcdserverpb.Auth/Authenticate"},
+    {rpc::Cause::kUnsupported, ", which this member does not know: upgrade it"},
     {rpc::Cause::kClusterLevelTooLow, "DeleteRange needs cluster level"},
     {rpc::Cause::kClusterLevelTooLow, "DatabaseService needs cluster level"},
     {rpc::Cause::kTooManyOperations, "the request has more than ", Position::kStart},

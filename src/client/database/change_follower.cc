@@ -36,7 +36,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
  public:
   Follower(ClusterLink& link, const remote::ChangePosition& start, std::function<void()> wake)
       : link_(link),
-        scope_(EncodeChangeScope(start.scope)),
+        scope_(EncodeChangeScope(start)),
         wake_(std::move(wake)),
         revision_(start.revision),
         cluster_id_(start.cluster_id) {}

@@ -79,8 +79,9 @@ class ClusterConnection final : public remote::Connection {
   Result<remote::ChangePage> Changes(const remote::ChangePosition& after) override {
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
     const auto encode = [request = EncodeChanges(after.revision, after.cluster_id,
-                                                 EncodeChangeScope(after.scope),
-                                                 {})](const RequestTag&) { return request; };
+                                                 EncodeChangeScope(after), {})](const RequestTag&) {
+      return request;
+    };
     FIRN_TRY_ASSIGN(ClusterLink::Answer answer, (*link)->Call(kChangesMethod, encode));
     return ChangePageOf(std::move(answer), after.revision);
   }

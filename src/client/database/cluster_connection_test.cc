@@ -387,28 +387,31 @@ TEST_F(ClusterConnectionTest, MapsEachFailureToItsCode) {
   const auto refused = [](const char* text) {
     return Says(RpcCode::kFailedPrecondition, text, Reason::kRefused);
   };
-  for (const Case& each :
-       std::vector<Case>{{FailsBecause(Reason::kConflict), kConflict},
-                         {FailsBecause(Reason::kKeyspaceNotFound), kNotFound},
-                         {FailsBecause(Reason::kChangesLost), kNotFound},
-                         {FailsBecause(Reason::kSnapshotLost), kSnapshotLost},
-                         {FailsBecause(Reason::kNoLeader), kUnavailable},
-                         {FailsBecause(Reason::kNodeStopped), kUnavailable, kUnknownOutcome},
-                         {FailsWith(RpcCode::kPermissionDenied), kInvalidArgument},
-                         {FailsWith(RpcCode::kUnauthenticated), kInvalidArgument},
-                         {FailsWith(RpcCode::kDataLoss), kCorruption, kUnknownOutcome},
-                         {Says(RpcCode::kResourceExhausted, "the request has more than 5 fields"),
-                          kInvalidArgument},
-                         {Says(RpcCode::kResourceExhausted, "the request is larger than 5 bytes"),
-                          kInvalidArgument},
-                         {Says(RpcCode::kResourceExhausted, "6 bytes of metadata, the limit is 5"),
-                          kInvalidArgument},
-                         {Overloaded("the leader's disk is full"), kNoSpace},
-                         {Overloaded("too many snapshots are open"), kUnavailable},
-                         {Overloaded("too many requests are waiting"), kUnavailable},
-                         {refused("DatabaseService needs cluster level 7"), kUnsupported},
-                         {refused("no majority of the voters' clocks agrees"), kUnavailable},
-                         {refused("an append would exceed the size limit"), kInvalidArgument}}) {
+  for (const Case& each : std::vector<Case>{
+           {FailsBecause(Reason::kConflict), kConflict},
+           {FailsBecause(Reason::kKeyspaceNotFound), kNotFound},
+           {FailsBecause(Reason::kChangesLost), kNotFound},
+           {FailsBecause(Reason::kSnapshotLost), kSnapshotLost},
+           {FailsBecause(Reason::kNoLeader), kUnavailable},
+           {FailsBecause(Reason::kNodeStopped), kUnavailable, kUnknownOutcome},
+           {FailsWith(RpcCode::kPermissionDenied), kInvalidArgument},
+           {FailsWith(RpcCode::kUnauthenticated), kInvalidArgument},
+           {FailsWith(RpcCode::kDataLoss), kCorruption, kUnknownOutcome},
+           {Says(RpcCode::kResourceExhausted, "the request has more than 5 fields"),
+            kInvalidArgument},
+           {Says(RpcCode::kResourceExhausted, "the request is larger than 5 bytes"),
+            kInvalidArgument},
+           {Says(RpcCode::kResourceExhausted, "6 bytes of metadata, the limit is 5"),
+            kInvalidArgument},
+           {Overloaded("the leader's disk is full"), kNoSpace},
+           {Overloaded("too many snapshots are open"), kUnavailable},
+           {Overloaded("too many requests are waiting"), kUnavailable},
+           {refused("DatabaseService needs cluster level 7"), kUnsupported},
+           {Says(RpcCode::kInvalidArgument,
+                 "firn.v1.ReadRequest has field 12, which this member does not know: upgrade it"),
+            kUnsupported},
+           {refused("no majority of the voters' clocks agrees"), kUnavailable},
+           {refused("an append would exceed the size limit"), kInvalidArgument}}) {
     faults_.clear();
     ASSERT_TRUE(Open("firn://a:1"));  // The previous write may be unsettled.
     faults_ = {{"Read", {each.attempt}}, {"Commit", {each.attempt}}};

@@ -212,8 +212,15 @@ class ReadInFlight final : public PendingOperation<remote::ReadResponse> {
       }
       return read.error();
     }
-    remote::ReadResponse response{
-        .results = std::move(read->results), .point = read->point, .buffer = std::move(buffer)};
+    remote::ReadResponse response{.results = std::move(read->results),
+                                  .point = read->point,
+                                  .buffer = std::move(buffer),
+                                  .changes = std::move(read->changes),
+                                  .clock_min_ms = read->clock_min_ms,
+                                  .clock_max_ms = read->clock_max_ms};
+    if (response.changes) {
+      response.changes->buffer = response.buffer;
+    }
     if (request_.snapshot == nullptr && !read->snapshot.empty()) {
       response.snapshot = std::make_shared<MemberSnapshot>(
           shared_link(), SnapshotName{std::move(own.endpoint), std::string(read->snapshot)},

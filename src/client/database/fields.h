@@ -42,10 +42,12 @@ inline constexpr unsigned kStale = 2;
 namespace read_request {
 inline constexpr unsigned kQueries = 1, kConsistency = 2, kOpenSnapshot = 3, kSnapshot = 4,
                           kHold = 5, kAllowPartial = 6, kPageBytes = 7, kOmitReadSet = 8,
-                          kRenewSnapshots = 9, kReleaseSnapshots = 10, kReleaseHoldId = 11;
+                          kRenewSnapshots = 9, kReleaseSnapshots = 10, kReleaseHoldId = 11,
+                          kChanges = 12;
 }
 namespace read_response {
-inline constexpr unsigned kResults = 1, kPoint = 2, kSnapshot = 4, kSnapshotTimeout = 5;
+inline constexpr unsigned kResults = 1, kPoint = 2, kSnapshot = 4, kSnapshotTimeout = 5,
+                          kChanges = 6, kClockMin = 7, kClockMax = 8;
 }
 namespace mutation {
 inline constexpr unsigned kKeyspace = 1, kPut = 2, kDelete = 3, kDeleteRange = 4, kAdd = 5,
@@ -68,10 +70,11 @@ inline constexpr unsigned kReads = 1, kCommits = 2;
 }
 namespace changes_request {
 inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kSpan = 3, kAllKeyspaces = 4,
-                          kWait = 6;
+                          kWait = 6, kAcceptRecent = 7;
 }
 namespace change {
-inline constexpr unsigned kRevision = 1, kMutation = 2, kTime = 3, kEndsCommit = 4;
+inline constexpr unsigned kRevision = 1, kMutation = 2, kTime = 3, kEndsCommit = 4,
+                          kDropsKeyspace = 5;
 }
 namespace changes_response {
 inline constexpr unsigned kChanges = 1, kRevision = 2, kClusterId = 3, kHasMore = 4;

@@ -167,6 +167,36 @@ TEST(Messages, DecodesEveryKindOfChange) {
   EXPECT_EQ(DecodeChanges(response.SerializeAsString(), 0).error().code, ErrorCode::kUnsupported);
 }
 
+TEST(Messages, CarriesChangesInAReadOnlyUpToItsPoint) {
+  const remote::ChangePosition after{.revision = 4, .cluster_id = 1, .accepts_recent = true};
+  const remote::ReadRequest request{.changes = &after};
+  ExpectMessage<v1::ReadRequest>(EncodeRead(request, {}), R"(
+      allow_partial: true omit_read_set: true
+      changes { after_revision: 4 cluster_id: 1 all_keyspaces: true accept_recent: true })");
+  std::string bytes;
+  const auto decode = [&](const std::string& page) {
+    bytes = Bytes<v1::ReadResponse>(
+        "point { cluster_id: 1 revision: 6 } clock_min_ms: 7 "
+        "clock_max_ms: 8 changes { cluster_id: 1 " +
+        page + " }");
+    return DecodeRead(bytes, request);
+  };
+  const DecodedRead read =
+      decode(
+          "revision: 6 changes { revision: 5 mutation { delete_range {} } drops_keyspace: true }")
+          .value();
+  EXPECT_TRUE(read.changes.value().changes.at(0).drops_keyspace);
+  EXPECT_TRUE(read.clock_min_ms == 7 && read.clock_max_ms == 8);
+  EXPECT_FALSE(DecodeRead(bytes, {}));
+  EXPECT_TRUE(decode("revision: 5 has_more: true"));
+  EXPECT_FALSE(decode("revision: 6 changes { revision: 5 }").value().changes);
+  for (const char* page :
+       {"revision: 5", "revision: 7 has_more: true", "revision: 4 has_more: true",
+        "revision: 6 changes { revision: 4 mutation { put {} } }"}) {
+    EXPECT_FALSE(decode(page)) << page;
+  }
+}
+
 TEST(Messages, RefusesPagesThatDoNotAdvance) {
   EXPECT_FALSE(DecodeChanges(Bytes<v1::ChangesResponse>("revision: 4 has_more: true"), 4));
   EXPECT_FALSE(DecodeKeyspaces(Bytes<v1::KeyspaceResponse>("has_more: true"), ""));

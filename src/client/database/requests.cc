@@ -156,6 +156,10 @@ std::string EncodeRead(const remote::ReadRequest& request, const LeaseFields& le
     if (leases.released_hold_id != 0) {
       message.add_fixed64(field::kReleaseHoldId, leases.released_hold_id);
     }
+    if (const remote::ChangePosition* after = request.changes) {
+      AddBytes(message, field::kChanges,
+               EncodeChanges(after->revision, after->cluster_id, EncodeChangeScope(*after), {}));
+    }
   });
 }
 
@@ -180,10 +184,12 @@ void AppendToExchange(std::string& request, bool is_commit, std::string_view ope
   AddBytes(message, is_commit ? field::kCommits : field::kReads, operation);
 }
 
-std::string EncodeChangeScope(const std::optional<remote::Span>& scope) {
+std::string EncodeChangeScope(const remote::ChangePosition& position) {
+  namespace field = fields::changes_request;
   return BuildRequest([&](Writer& message) {
-    scope ? AddSpan(message, fields::changes_request::kSpan, *scope)
-          : message.add_bool(fields::changes_request::kAllKeyspaces, true);
+    position.scope ? AddSpan(message, field::kSpan, *position.scope)
+                   : message.add_bool(field::kAllKeyspaces, true);
+    AddUnlessZero(message, field::kAcceptRecent, position.accepts_recent);
   });
 }
 

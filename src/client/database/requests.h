@@ -30,8 +30,8 @@ std::string EncodeRead(const remote::ReadRequest& request, const LeaseFields& le
 std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields& leases);
 // Adds an encoded CommitRequest or ReadRequest to an ExchangeRequest.
 void AppendToExchange(std::string& request, bool is_commit, std::string_view operation);
-// Returns the `scope` of EncodeChanges.
-std::string EncodeChangeScope(const std::optional<remote::Span>& scope);
+// Returns the `scope` of EncodeChanges, which has the fields that stay the same from page to page.
+std::string EncodeChangeScope(const remote::ChangePosition& position);
 std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,
                           std::string_view scope, std::chrono::milliseconds wait);
 

@@ -134,26 +134,6 @@ remote::ReadPoint ParseReadPoint(pbf_reader message) {
   return point;
 }
 
-DecodedRead ParseRead(pbf_reader message) {
-  namespace field = fields::read_response;
-  DecodedRead read;
-  while (message.next()) {
-    switch (message.tag_and_type()) {
-      case Delimited(field::kResults):
-        read.results.push_back(ParseQueryResult(message.get_message()));
-        break;
-      case Delimited(field::kPoint): read.point = ParseReadPoint(message.get_message()); break;
-      case Delimited(field::kSnapshot): read.snapshot = GetBytes(message); break;
-      case Varint(field::kSnapshotTimeout):
-        read.snapshot_timeout =
-            std::chrono::milliseconds(std::min(message.get_uint64(), kSnapshotTimeoutMsMax));
-        break;
-      default: message.skip();
-    }
-  }
-  return read;
-}
-
 void ParseOperation(pbf_reader message, BatchEntry::Kind kind, remote::Mutation& mutation) {
   mutation.kind = kind;
   while (message.next()) {
@@ -204,6 +184,7 @@ remote::ChangeRecord ParseChange(pbf_reader message) {
         break;
       case Varint(field::kTime): change.time_ms = message.get_uint64(); break;
       case Varint(field::kEndsCommit): change.ends_commit = GetFlag(message); break;
+      case Varint(field::kDropsKeyspace): change.drops_keyspace = GetFlag(message); break;
       default: message.skip();
     }
   }
@@ -225,6 +206,29 @@ remote::ChangePage ParseChanges(pbf_reader message) {
     }
   }
   return page;
+}
+
+DecodedRead ParseRead(pbf_reader message) {
+  namespace field = fields::read_response;
+  DecodedRead read;
+  while (message.next()) {
+    switch (message.tag_and_type()) {
+      case Delimited(field::kResults):
+        read.results.push_back(ParseQueryResult(message.get_message()));
+        break;
+      case Delimited(field::kPoint): read.point = ParseReadPoint(message.get_message()); break;
+      case Delimited(field::kSnapshot): read.snapshot = GetBytes(message); break;
+      case Varint(field::kSnapshotTimeout):
+        read.snapshot_timeout =
+            std::chrono::milliseconds(std::min(message.get_uint64(), kSnapshotTimeoutMsMax));
+        break;
+      case Delimited(field::kChanges): read.changes = ParseChanges(message.get_message()); break;
+      case Varint(field::kClockMin): read.clock_min_ms = message.get_uint64(); break;
+      case Varint(field::kClockMax): read.clock_max_ms = message.get_uint64(); break;
+      default: message.skip();
+    }
+  }
+  return read;
 }
 
 void ParseKeyspaceOptions(pbf_reader message, DecodedKeyspace& keyspace) {
@@ -319,24 +323,7 @@ std::string_view ParseLogin(pbf_reader message) {
   return token;
 }
 
-}  // namespace
-
-Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest& request) {
-  Result<DecodedRead> read = ParseResponse(bytes, ParseRead);
-  if (read) {
-    if (const char* problem = FindReadProblem(request, read->results, !read->snapshot.empty())) {
-      return MalformedResponse(problem);
-    }
-  }
-  return read;
-}
-
-std::uint64_t DecodeCommitRevision(std::string_view bytes) {
-  return ParseResponse(bytes, ParseCommitRevision).value_or(0);
-}
-
-Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t after_revision) {
-  FIRN_TRY_ASSIGN(remote::ChangePage page, ParseResponse(bytes, ParseChanges));
+Result<void> CheckChangePage(const remote::ChangePage& page, std::uint64_t after_revision) {
   std::uint64_t last = after_revision;
   for (const remote::ChangeRecord& change : page.changes) {
     if (change.revision <= last) {
@@ -351,6 +338,50 @@ Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t a
   if (page.revision < last || (page.has_more && page.revision == after_revision)) {
     return MalformedResponse("its revision does not advance");
   }
+  return {};
+}
+
+Result<void> CheckChangesOfRead(const remote::ReadRequest& request, DecodedRead& read) {
+  if (read.clock_min_ms > read.clock_max_ms) {
+    return MalformedResponse("its clock bounds are reversed");
+  }
+  if (!read.changes) {
+    return {};
+  }
+  const remote::ChangePage& page = *read.changes;
+  if (request.changes == nullptr || page.cluster_id != read.point.cluster_id ||
+      page.revision > read.point.revision ||
+      (!page.has_more && page.revision != read.point.revision)) {
+    return MalformedResponse("its changes are unexpected, or do not end at its point");
+  }
+  Result<void> checked = CheckChangePage(page, request.changes->revision);
+  if (!checked && checked.error().code == ErrorCode::kUnsupported) {
+    read.changes.reset();
+    return {};
+  }
+  return checked;
+}
+
+}  // namespace
+
+Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest& request) {
+  Result<DecodedRead> read = ParseResponse(bytes, ParseRead);
+  if (read) {
+    if (const char* problem = FindReadProblem(request, read->results, !read->snapshot.empty())) {
+      return MalformedResponse(problem);
+    }
+    FIRN_TRY(CheckChangesOfRead(request, *read));
+  }
+  return read;
+}
+
+std::uint64_t DecodeCommitRevision(std::string_view bytes) {
+  return ParseResponse(bytes, ParseCommitRevision).value_or(0);
+}
+
+Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t after_revision) {
+  FIRN_TRY_ASSIGN(remote::ChangePage page, ParseResponse(bytes, ParseChanges));
+  FIRN_TRY(CheckChangePage(page, after_revision));
   return page;
 }
 

@@ -20,6 +20,10 @@ struct DecodedRead {
   remote::ReadPoint point{};
   std::string_view snapshot{};
   std::chrono::milliseconds snapshot_timeout{0};
+  // Its buffer is unset. A page with an operation of a newer release is left out.
+  std::optional<remote::ChangePage> changes{};
+  std::uint64_t clock_min_ms = 0;
+  std::uint64_t clock_max_ms = 0;
 };
 Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest& request);
 
