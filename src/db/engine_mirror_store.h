@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <memory>
 
-#include "db/remote/mirror/mirror_store.h"
+#include "db/remote/mirror_store.h"
 #include "env/scheduler.h"
 
 namespace firn {

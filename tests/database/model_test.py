@@ -15,16 +15,17 @@ from program import run
 
 SEEDS = [int(os.environ["FIRN_SEED"])] if "FIRN_SEED" in os.environ else range(1, 5)
 OPERATIONS = 4000
+QUERIES = {"cluster": "", "mirror": "?mirror=1s", "mirror of a prefix": "?mirror=1s&mirror_prefix=k"}
 
 
-@pytest.fixture(name="location", scope="module", params=["directory", "cluster"])
+@pytest.fixture(name="location", scope="module", params=["directory", "cluster", "mirror", "mirror of a prefix"])
 def _location(request: pytest.FixtureRequest,
               tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     if request.param == "directory":
         yield str(tmp_path_factory.mktemp("model"))
     else:
         with running_cluster() as cluster:
-            yield cluster.url
+            yield cluster.url + QUERIES[request.param]
 
 
 @pytest.mark.parametrize("seed", SEEDS)

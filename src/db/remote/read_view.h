@@ -21,7 +21,7 @@
 #include "db/read/scan_bounds.h"
 #include "db/remote/hold.h"
 #include "db/remote/kept_rows.h"
-#include "db/remote/mirror/mirror_view.h"
+#include "db/remote/mirror_view.h"
 #include "db/remote/page.h"
 #include "db/remote/remote_database.h"
 

@@ -17,7 +17,7 @@
 #include "base/task.h"
 #include "db/remote/connection.h"
 #include "db/remote/in_flight.h"
-#include "db/remote/mirror/process_mirror.h"
+#include "db/remote/process_mirror.h"
 #include "db/write/database_identity.h"
 #include "db/write/keyspaces.h"
 #include "firn/event.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/remote/mirror/mirror.h"
+#include "db/remote/mirror.h"
 
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
-#include "db/remote/mirror/mirror_reads.h"
+#include "db/remote/mirror_reads.h"
 #include "db/remote/spans.h"
 
 namespace firn::remote {
@@ -113,6 +113,7 @@ CallStart Mirror::BeginCall() {
                       .cluster_id = state->point.cluster_id,
                       .scope = keys_.span(),
                       .accepts_recent = true};
+    start.cluster_time_ms = state->point.time_ms;
   }
   return start;
 }

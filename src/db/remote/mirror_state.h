@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "db/remote/connection.h"
-#include "db/remote/mirror/mirror_store.h"
+#include "db/remote/mirror_store.h"
 #include "db/remote/spans.h"
 
 namespace firn::remote {

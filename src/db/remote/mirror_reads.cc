@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/remote/mirror/mirror_reads.h"
+#include "db/remote/mirror_reads.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -8,8 +8,8 @@
 
 #include "base/mutex.h"
 #include "db/remote/connection.h"
-#include "db/remote/mirror/mirror.h"
-#include "db/remote/mirror/mirror_reads.h"
+#include "db/remote/mirror.h"
+#include "db/remote/mirror_reads.h"
 
 namespace firn::remote {
 

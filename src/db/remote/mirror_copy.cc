@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/remote/mirror/mirror_copy.h"
+#include "db/remote/mirror_copy.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -15,6 +15,9 @@ using std::chrono::milliseconds;
 Error OtherHistory() {
   return {ErrorCode::kNotFound, "the cluster has another history, as after a restore"};
 }
+
+// Expired keys return then, without a change (I-R47).
+Error EarlierTime() { return {ErrorCode::kNotFound, "the cluster's time has gone back"}; }
 
 // The limit leaves room for sums.
 milliseconds ClockReading(std::uint64_t time_ms) {
@@ -50,9 +53,13 @@ Result<void> MirrorCopy::Apply(const ChangePage& page) {
     if (change.drops_keyspace) {
       return Error{ErrorCode::kNotFound, "the keyspace was dropped"};
     }
-    if (change.revision > received_) {
-      AddChange(change);
+    if (change.revision <= received_) {
+      continue;
     }
+    if (change.time_ms < point_.time_ms) {
+      return EarlierTime();
+    }
+    AddChange(change);
   }
   if (received_ == point_.revision) {
     received_ = point_.revision = std::max(point_.revision, page.revision);
@@ -70,7 +77,7 @@ void MirrorCopy::AddChange(const ChangeRecord& change) {
   if (change.ends_commit) {
     store_->EndCommit();
     point_.revision = changed_at_ = change.revision;
-    point_.time_ms = std::max(point_.time_ms, change.time_ms);
+    point_.time_ms = change.time_ms;
   }
 }
 
@@ -81,6 +88,9 @@ Result<void> MirrorCopy::TakeAnswer(const CallStart& start, const ReadResponse& 
   if (response.point.cluster_id != point_.cluster_id ||
       response.point.revision < start.position.revision) {
     return OtherHistory();
+  }
+  if (response.point.time_ms < start.cluster_time_ms) {
+    return EarlierTime();
   }
   if (response.changes && store_->has_room()) {
     FIRN_TRY(Apply(*response.changes));

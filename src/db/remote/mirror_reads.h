@@ -11,7 +11,7 @@
 #include <optional>
 
 #include "db/remote/connection.h"
-#include "db/remote/mirror/mirror_store.h"
+#include "db/remote/mirror_store.h"
 #include "db/write/key_set.h"
 
 namespace firn::remote {

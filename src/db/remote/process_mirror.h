@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/fork.h"
-#include "db/remote/mirror/mirror_keeper.h"
+#include "db/remote/mirror_keeper.h"
 
 namespace firn::remote {
 

@@ -11,8 +11,8 @@
 #include <memory>
 
 #include "db/remote/connection.h"
-#include "db/remote/mirror/mirror_state.h"
-#include "db/remote/mirror/mirror_store.h"
+#include "db/remote/mirror_state.h"
+#include "db/remote/mirror_store.h"
 
 namespace firn::remote {
 
@@ -20,6 +20,7 @@ namespace firn::remote {
 struct CallStart {
   std::uint64_t copy = 0;  // 0 if there was none.
   ChangePosition position{};
+  std::uint64_t cluster_time_ms = 0;  // That of the copy.
   std::chrono::nanoseconds time{0};
   std::uint64_t doubts = 0;
 };

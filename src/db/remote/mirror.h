@@ -23,8 +23,8 @@
 #include "base/mutex.h"
 #include "base/striped.h"
 #include "base/striped_counters.h"
-#include "db/remote/mirror/mirror_copy.h"
-#include "db/remote/mirror/mirror_state.h"
+#include "db/remote/mirror_copy.h"
+#include "db/remote/mirror_state.h"
 #include "db/write/key_set.h"
 #include "firn/statistics.h"
 

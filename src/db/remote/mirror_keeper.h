@@ -18,7 +18,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "db/remote/connection.h"
-#include "db/remote/mirror/mirror.h"
+#include "db/remote/mirror.h"
 #include "env/periodic_task.h"
 #include "env/scheduler.h"
 #include "firn/event.h"
