@@ -27,11 +27,13 @@ Result<bool> ChangeFollower::ReadPage(const StoreView& view, bool compares) {
   // Without a revision it must copy the keys. Revision 0 would claim that its copy is empty.
   const ChangeQuery query{.after = std::max<std::uint64_t>(revision_, 1),
                           .span = span_,
-                          .count_max = random_.OneIn(3) ? 2 : SIZE_MAX};
+                          .count_max = random_.OneIn(3) ? 2 : SIZE_MAX,
+                          .accepts_recent = accepts_recent_};
   FIRN_TRY_ASSIGN(const ChangePage page,
                   ReadChanges(view, query, std::bind_front(&ChangeFollower::Apply, this)));
   if (page.loss == ChangePage::Loss::kMissed) {
-    if (revision_ != 0 && view.time() < time_ + kKeepChangesFor &&
+    // A member loses its recent changes when it restarts.
+    if (!accepts_recent_ && revision_ != 0 && view.time() < time_ + kKeepChangesFor &&
         !context_.clocks.has_wrong_majority) {
       context_.violation("a follower has lost changes that must be kept");
     }
@@ -54,7 +56,8 @@ Result<bool> ChangeFollower::ReadPage(const StoreView& view, bool compares) {
   time_ = view.time();
   std::erase_if(rows_, [this](const auto& row) { return row.second.expires <= time_; });
   if (compares) {
-    ++context_.counts["compared followers"];
+    ++context_
+          .counts[accepts_recent_ ? "compared followers of recent changes" : "compared followers"];
     FIRN_TRY_ASSIGN(const SeenRows stored, RowsIn(view));
     if (rows_ != stored || is_inside_commit_) {
       context_.violation("a follower of changes differs from the store");

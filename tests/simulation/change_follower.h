@@ -14,9 +14,13 @@ namespace firn::simulation {
 
 class ChangeFollower {
  public:
-  // Without a span, it follows all keyspaces.
+  // Without a span, it follows all keyspaces. In a run that keeps no changes, it follows recent
+  // ones.
   ChangeFollower(DatabaseContext& context, std::uint64_t seed, std::optional<Span> span)
-      : context_(context), random_(seed), span_(span) {}
+      : context_(context),
+        random_(seed),
+        span_(span),
+        accepts_recent_(!context.must_enable_changes) {}
 
   void Step();
   void CatchUpAndCompare(TestReplica& node);
@@ -30,6 +34,7 @@ class ChangeFollower {
   DatabaseContext& context_;
   Random random_;
   const std::optional<Span> span_;
+  const bool accepts_recent_;
   SeenRows rows_;
   std::uint64_t revision_ = 0;
   UnixTime time_{0};  // No unread change is older.

@@ -18,13 +18,10 @@ DatabaseClients::DatabaseClients(DatabaseContext context, std::uint64_t seed)
   for (int i = 0; i < kClients; ++i) {
     clients_.emplace_back(context_, random.Next());
   }
-  if (random.OneIn(2)) {
-    context_.must_enable_changes = true;
-    followers_.emplace_back(context_, random.Next(), std::nullopt);
-    followers_.emplace_back(
-        context_, random.Next(),
-        Span::Range(kDefaultKeyspace, kTransactionKeys[1], kTransactionKeys[4]));
-  }
+  context_.must_enable_changes = random.OneIn(2);
+  followers_.emplace_back(context_, random.Next(), std::nullopt);
+  followers_.emplace_back(context_, random.Next(),
+                          Span::Range(kDefaultKeyspace, kTransactionKeys[1], kTransactionKeys[4]));
 }
 
 void DatabaseClients::Step(bool is_ending) {
