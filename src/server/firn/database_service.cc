@@ -119,7 +119,9 @@ Access::Denial MayCommit(const Access& access, const v1::CommitRequest& request)
 std::span<const Method> DatabaseService::Methods() {
   static constexpr Method kMethods[] = {
       {.path = kReadPath,
-       .rule = OrStale(ByRequest<AuthorizeRead>("read access to each span"), ReadsPastState),
+       .rule = OrStale(ByRequest<AuthorizeRead>(
+                           "read access to each span, and to the whole scope of its changes"),
+                       ReadsPastState),
        .handler = DatabaseHandler<ReadCall, v1::ReadRequest, v1::ReadResponse>(),
        .group = RequestGroup::kGet,
        .list_limit = ReadListLimit},
