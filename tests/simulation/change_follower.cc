@@ -37,7 +37,7 @@ Result<bool> ChangeFollower::ReadPage(const StoreView& view, bool compares) {
         !context_.clocks.has_wrong_majority) {
       context_.violation("a follower has lost changes that must be kept");
     }
-    context_.CountIf(revision_ != 0, "followers that start again");
+    context_.CountIf(revision_ != 0 && !accepts_recent_, "followers that start again");
     FIRN_TRY_ASSIGN(rows_, RowsIn(view));
     revision_ = view.revision();
     time_ = view.time();
