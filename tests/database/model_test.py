@@ -15,7 +15,7 @@ from program import run
 
 SEEDS = [int(os.environ["FIRN_SEED"])] if "FIRN_SEED" in os.environ else range(1, 5)
 OPERATIONS = 4000
-QUERIES = {"cluster": "", "mirror": "?mirror=1s", "mirror of a prefix": "?mirror=1s&mirror_prefix=k"}
+QUERIES = {"cluster": "", "mirror": "&mirror=1s", "mirror of a prefix": "&mirror=1s&mirror_prefix=k"}
 
 
 @pytest.fixture(name="location", scope="module", params=["directory", "cluster", "mirror", "mirror of a prefix"])

@@ -14,8 +14,8 @@
 namespace firn::remote {
 namespace {
 
-std::chrono::milliseconds SaturatedTime(std::uint64_t milliseconds) {
-  return std::chrono::milliseconds(std::min<std::uint64_t>(milliseconds, INT64_MAX));
+std::chrono::milliseconds SaturatedTime(std::uint64_t time_ms) {
+  return std::chrono::milliseconds(std::min<std::uint64_t>(time_ms, INT64_MAX));
 }
 
 class PagedChanges final : public internal::ChangeReader {
