@@ -27,6 +27,7 @@ add_library(firn_bench_connections STATIC
 target_link_libraries(firn_bench_connections PUBLIC firn_bench_socket firn::client)
 firn_rival_program(firn_bench_async firn_bench_connections async_calls.cc)
 firn_rival_program(firn_bench_threads firn_bench_connections blocking_calls.cc)
+firn_rival_program(firn_bench_mirror firn::client mirror_calls.cc)
 firn_rival_program(firn_bench_transfers firn::client firn_transfers.cc)
 pkg_check_modules(libpq QUIET IMPORTED_TARGET libpq>=14)
 if(libpq_FOUND)

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <iostream>
+#include <map>
 #include <numeric>
 
 #include "firn/result.h"
@@ -49,13 +50,20 @@ struct RunReport {
     latencies.ForEachBucket([&](std::chrono::nanoseconds end, std::uint64_t count) {
       buckets.push_back('[' + std::to_string(end.count()) + ',' + std::to_string(count) + ']');
     });
-    std::cout << R"(,"histogram":[)" << Join(buckets) << "]}\n" << std::flush;
+    Strings others;
+    for (const auto& [name, value] : figures) {
+      others.push_back('"' + name + "\":" + std::to_string(value));
+    }
+    std::cout << R"(,"histogram":[)" << Join(buckets) << R"(],"figures":{)" << Join(others)
+              << "}}\n"
+              << std::flush;
   }
 
   double seconds = 0;
-  std::vector<std::uint64_t> operations;  // By client.
+  std::vector<std::uint64_t> operations{};  // By client.
   std::uint64_t retries = 0;
-  Histogram latencies;
+  Histogram latencies{};
+  std::map<std::string, double> figures{};  // Those that only this program has.
 };
 
 }  // namespace firn::bench

@@ -355,4 +355,5 @@ class EtcdCluster(RaftCluster):
 
 
 CLUSTERS = {"firn": FirnCluster, "before": FirnCluster, "valkey": ValkeyCluster,
-            "postgres": PostgresCluster, "etcd": EtcdCluster, "floor": FloorCluster}
+            "redis": ValkeyCluster, "postgres": PostgresCluster, "etcd": EtcdCluster,
+            "floor": FloorCluster}

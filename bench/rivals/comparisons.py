@@ -17,8 +17,13 @@ class Setup:
     has_tls: bool = False
     has_lease: bool = False
     has_zones: bool = False
+    round_trip_seconds: float = ROUND_TRIP_SECONDS  # Between zones.
     label: str = ""  # Separates rows whose clients would disturb each other's keys.
     is_prepared: bool = True  # Whether to compact after the fill, and to warm the caches.
+
+    @property
+    def counts_round_trips(self) -> bool:
+        return self.has_zones and self.round_trip_seconds == ROUND_TRIP_SECONDS
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,6 +35,7 @@ class Client:
     last_arguments: tuple[str, ...] = ()
     zone: int = EMPTY_ZONE
     takes_wire_address: bool = False
+    url_suffix: str = ""
     keys_min: int = 1  # With fewer keys, the program cannot run.
 
 
@@ -42,10 +48,11 @@ class Row:
     slices: int = 10
     reference: str = ""  # A request that precedes each slice, to compare their median latencies.
     counts_system_calls: bool = False
+    has_writer: bool = False  # Beside the reads.
 
     @property
     def writes(self) -> bool:
-        return not self.request.startswith(("get", "burst", "scan", "open-get"))
+        return self.has_writer or not self.request.startswith(("get", "burst", "scan", "open-get"))
 
 
 def request(operation: str, connections: int = 1, depth: int = 1, batch: int = 1) -> str:
@@ -64,6 +71,9 @@ PROMISES = Client(("node", str(HERE / "promises.js")), keys=10_000, keys_min=CON
 PYTHON = Client(python_script("python_calls.py"), keys=10_000, clients=1)
 TASKS = Client(python_script("python_tasks.py"), keys=10_000)
 STEPS = Client(python_script("python_steps.py"), keys=1000, clients=1, keys_min=5)
+MIRRORS = Client(("firn-bench-mirror",), keys_min=20)
+QUADSTORE = Client(("node", str(HERE / "quadstore.js")), keys=2000, clients=1, keys_min=4)
+WITH_MIRROR = "?mirror=1s"
 PRODUCTS = ("firn", "valkey", "postgres")
 ALL_ASYNC = dict.fromkeys((*PRODUCTS, "floor"), ASYNC)
 
@@ -111,6 +121,36 @@ def zone_rows(zone: int, *operations: str) -> dict[str, Row]:
             for operation in operations}
 
 
+def mirror_rows() -> dict[str, Row]:
+    setup = own_setup("mirror")
+    mirrors, few_keys = {"firn": MIRRORS}, {"firn": dataclasses.replace(MIRRORS, keys=1000)}
+    cached = {"firn": dataclasses.replace(PYTHON, url_suffix=WITH_MIRROR),
+              "redis": dataclasses.replace(PYTHON, last_arguments=("--cached",))}
+    return {
+        **{name: Row(mirrors | {"valkey": ASYNC}, request("get", depth=depth), setup, has_writer=True)
+           for name, depth in (("mirror-get", 1), ("mirror-get-pipelined", CONCURRENCY))},
+        "mirror-scan": Row(mirrors, request("scan"), setup, has_writer=True),
+        "mirror-lag": Row(mirrors, request("lag"), setup),
+        **{f"put-{count}-mirrors": Row(few_keys, request("put", count), own_setup("followed"))
+           for count in (0, 1, 16)},
+        **{f"mirror-python-{operation}": Row(cached, request(operation), own_setup("cached"), 2)
+           for operation in ("get", "mixed")}}
+
+
+def mirror_zone_rows(*operations: str) -> dict[str, Row]:
+    client = dataclasses.replace(STEPS, zone=FOLLOWER_ZONE, url_suffix=WITH_MIRROR)
+    setup = Setup(has_zones=True, label="mirror", is_prepared=False)
+    return {f"mirror-{operation}-zones": Row({"firn": client}, request(operation), setup, 0.01, 2)
+            for operation in operations}
+
+
+def quadstore_rows(name: str, url_suffix: str = "") -> dict[str, Row]:
+    setup = Setup(has_zones=True, round_trip_seconds=0.001, label=name, is_prepared=False)
+    client = dataclasses.replace(QUADSTORE, url_suffix=url_suffix)
+    return {f"{name}-{operation}": Row({"firn": client}, request(operation), setup, seconds=2)
+            for operation in ("get", "put")}
+
+
 GROUPS = {
     "three-nodes": {
         **operation_rows("get"),
@@ -133,6 +173,9 @@ GROUPS = {
                   **transfers("hot-transfers", 10, "postgres")},
     "zones": {**zone_rows(FOLLOWER_ZONE, "get", "scan", "put", "transfer", "five-reads"),
               **zone_rows(EMPTY_ZONE, "open-get", "open-put")},
+    "mirror": mirror_rows(),
+    "mirror-zones": mirror_zone_rows("get", "scan", "transfer", "five-reads"),
+    "quadstore": quadstore_rows("quadstore") | quadstore_rows("mirror-quadstore", WITH_MIRROR),
 }
 ROWS = {name: row for group in GROUPS.values() for name, row in group.items()}
 LOADS = ("compacting", "sustained", "joining")  # Only Firn runs these: see loads.py.

@@ -64,7 +64,7 @@ def measure_round(row: Row, clients: dict[str, ClientProgram]) -> dict[str, Figu
         if row.reference:
             reference = Report.sum_of(references[system]).figures()
             run["p50_over_reference"] = run["p50_us"] / reference["p50_us"]
-        if row.setup.has_zones:  # A busy machine only adds time, so the fastest call is the truest.
+        if row.setup.counts_round_trips:  # A busy machine only adds time, so take the fastest call.
             nanoseconds, _ = min(Report.sum_of(slices[system]).histogram)
             run["round_trips"] = nanoseconds / 1e9 / ROUND_TRIP_SECONDS
     return runs

@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterable, Iterator
 
 from clusters import CLUSTERS, Cluster, FirnCluster
-from comparisons import ROUND_TRIP_SECONDS, Client, Setup
+from comparisons import Client, Setup
 from runs import ClientProgram
 from zones import Loopback, Zones
 
@@ -47,13 +47,13 @@ class Launcher(contextlib.ExitStack):
                              *shlex.split(self._options.firn_flags)]
         self._set_round_trip(0)  # PostgreSQL copies its whole directory to each standby.
         cluster.start()
-        self._set_round_trip(ROUND_TRIP_SECONDS)
+        self._set_round_trip(setup.round_trip_seconds)
         return cluster
 
     def start_client(self, client: Client, cluster: Cluster) -> ClientProgram:
         address = cluster.wire_address() if client.takes_wire_address else cluster.address
         program = ClientProgram(
-            [*cluster.network.wrapper(client.zone), *client.command, address,
+            [*cluster.network.wrapper(client.zone), *client.command, address + client.url_suffix,
              str(self.keys_of(client)), str(client.clients), *client.last_arguments], cluster)
         self.callback(program.close)
         return program

@@ -14,7 +14,7 @@ from comparisons import GROUPS, LOADS, ROWS, keys_needed
 from paths import ROOT, extend_import_path, firn_packages
 
 SERVERS = {"firn": "firn", "valkey": "valkey-server", "postgres": "postgres", "etcd": "etcd",
-           "floor": "firn-bench-floor"}
+           "redis": "redis-8-server", "floor": "firn-bench-floor"}
 
 
 class Transcript(io.StringIO):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Gets or puts one at a time, through `firn.open`, redis-py or psycopg, depending on the address.
-Checks every value. runs.py describes the arguments, input and output."""
+A mixed run makes one put for every 99 gets. Checks every value. runs.py describes the arguments,
+input and output."""
 import importlib
 import itertools
 import json
@@ -27,15 +28,20 @@ def fill_firn(url: str, rows: dict[bytes, bytes]) -> Store:
     return Store(database.get, database.put)
 
 
-def fill_valkey(url: str, rows: dict[bytes, bytes], is_tuned: bool) -> Store:
+def fill_valkey(url: str, rows: dict[bytes, bytes], is_tuned: bool, is_cached: bool) -> Store:
     redis = importlib.import_module("redis")  # Only install.sh provides it.
     if not redis.utils.HIREDIS_AVAILABLE:
         sys.exit("redis-py would parse replies in Python: install hiredis")
     # The default connection pool and timeout both slow each call down.
     tuning = {"single_connection_client": True, "socket_timeout": None} if is_tuned else {}
+    if is_cached:
+        cache = importlib.import_module("redis.cache").CacheConfig(max_size=2 * len(rows))
+        tuning |= {"protocol": 3, "cache_config": cache}
     client = redis.Redis.from_url(url, **tuning)
     client.mset(rows)
     replicas = (client.info("replication")["connected_slaves"] + 1) // 2
+    for key in rows if is_cached else ():
+        client.get(key)
     pipeline = client.pipeline(transaction=False)
 
     def put_and_wait(key: bytes, value: bytes) -> None:
@@ -55,11 +61,12 @@ def fill_postgres(address: str, rows: dict[bytes, bytes]) -> Store:
                  lambda key, value: cursor.execute(upsert, (key, value)))
 
 
-def run_and_report(store: Store, rows: dict[bytes, bytes], seconds: float, writes: bool) -> None:
+def run_and_report(store: Store, rows: dict[bytes, bytes], seconds: float, operation: str) -> None:
     get, put = store
+    period = {"put": 1, "mixed": 100}.get(operation)
     count, start = 0, time.perf_counter()
     for key in itertools.cycle(rows):
-        if writes:
+        if period and count % period == period - 1:
             rows[key] = random.randbytes(VALUE_BYTES)
             put(key, rows[key])
         elif get(key) != rows[key]:
@@ -79,11 +86,11 @@ def main() -> None:
                for _ in range(int(keys))}
     rows = dict(initial)
     if address.startswith("redis"):
-        store = fill_valkey(address, rows, is_tuned="--tuned" in flags)
+        store = fill_valkey(address, rows, "--tuned" in flags, "--cached" in flags)
     else:
         store = (fill_firn if address.startswith("firn") else fill_postgres)(address, rows)
     for seconds, operation, *_ in map(str.split, sys.stdin):
-        run_and_report(store, rows, float(seconds), writes=operation == "put")
+        run_and_report(store, rows, float(seconds), operation)
     for key, value in rows.items() - initial.items():
         if store.get(key) != value:
             sys.exit(f"the last put of {key!r} is lost")

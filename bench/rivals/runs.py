@@ -35,6 +35,7 @@ class Report:
     operations: list[int]  # By client.
     histogram: Histogram  # Optional.
     cpu_seconds: tuple[float, float] | None = None  # Of the client and of the servers, if measured.
+    own_figures: Figures = dataclasses.field(default_factory=dict)  # A run has the slices' means.
 
     @staticmethod
     def sum_of(slices: Sequence["Report"]) -> "Report":
@@ -42,7 +43,9 @@ class Report:
         return Report(sum(each.seconds for each in slices), sum(each.attempts for each in slices),
                       list(map(sum, zip(*(each.operations for each in slices)))),
                       [bucket for each in slices for bucket in each.histogram],
-                      (sum(client for client, _ in cpu), sum(servers for _, servers in cpu)))
+                      (sum(client for client, _ in cpu), sum(servers for _, servers in cpu)),
+                      {name: statistics.mean(each.own_figures[name] for each in slices)
+                       for name in slices[0].own_figures})
 
     @property
     def total(self) -> int:
@@ -56,7 +59,8 @@ class Report:
                 "slowest_share": min(self.operations) / statistics.mean(self.operations),
                 **{name: seconds * 1e6 / self.total for name, seconds
                    in zip(("client_cpu_us", "server_cpu_us"), self.cpu_seconds or ())},
-                **(pooled_latencies([self.histogram]) if self.histogram else {})}
+                **(pooled_latencies([self.histogram]) if self.histogram else {}),
+                **self.own_figures}
 
 
 class ClientProgram:
@@ -103,7 +107,7 @@ class ClientProgram:
             raise SystemExit(f"{self._name} exited with {self._process.wait()}")
         fields = json.loads(line)
         return Report(fields["seconds"], fields["attempts"], fields["operations"],
-                      fields.get("histogram", []))
+                      fields.get("histogram", []), own_figures=fields.get("figures", {}))
 
     def verify(self) -> None:
         self._process.communicate(timeout=VERIFY_TIMEOUT_SECONDS)

@@ -11,7 +11,8 @@ from bench.figures.rivals import RATE, RIVALS, SYSTEM_NAMES
 from comparisons import ROWS
 from runs import Figures, Runs
 
-NAMES = {"firn": "Firn", "before": "Firn before"} | SYSTEM_NAMES
+NAMES = {"firn": "Firn", "before": "Firn before"} | SYSTEM_NAMES | {"redis": "Redis"}
+ALL_RIVALS = (*RIVALS, "redis")
 DETAILS_HEAD = table(["row", "system", "operations/s (range)", "Firn / rival (range)",
                       "attempts", "slowest client", "client CPU, µs", "server CPU, µs", "p50, µs",
                       "p99, µs"], [], text_columns=2)
@@ -62,7 +63,7 @@ def print_details(name: str, runs: Runs) -> None:
 def print_summary(results: dict[str, Runs]) -> None:
     systems = [system for system in NAMES if any(system in runs for runs in results.values())]
     names = [NAMES[system] for system in systems]
-    compared = [system for system in systems if system not in RIVALS]
+    compared = [system for system in systems if system not in ALL_RIVALS]
 
     def values(name: str, figure: str) -> dict[str, float | None]:
         return {system: medians(results[name].get(system, [])).get(figure) for system in systems}
@@ -71,7 +72,7 @@ def print_summary(results: dict[str, Runs]) -> None:
         return [f"`{name}`", *map(cell, values(name, figure).values())]
 
     def over_best_rival(name: str, system: str) -> str:
-        ratios = [statistics.median(each) for rival in RIVALS
+        ratios = [statistics.median(each) for rival in ALL_RIVALS
                   if (each := paired_ratios(results[name], system, rival))]
         return f"{min(ratios):.2f}" if ratios else ""
 
@@ -79,7 +80,7 @@ def print_summary(results: dict[str, Runs]) -> None:
         counts = [run["round_trips"] for run in results[name].get(system, [])]
         return f"{min(counts):.1f}" if counts else ""
 
-    in_zones = [name for name in results if ROWS[name].setup.has_zones]
+    in_zones = [name for name in results if ROWS[name].setup.counts_round_trips]
     print_table(["records a second", *names, *(f"{NAMES[s]} / best rival" for s in compared)],
                 [line(name, RATE) + [over_best_rival(name, system) for system in compared]
                  for name in results if not ROWS[name].reference and name not in in_zones])
@@ -88,6 +89,10 @@ def print_summary(results: dict[str, Runs]) -> None:
                  for name in in_zones])
     print_table(["median latency, in lone gets", *names],
                 [line(name, "p50_over_reference") for name in results if ROWS[name].reference])
+    print_table(["mirrors", "local reads", "bytes for each record"],
+                [[f"`{name}`", f"{own['local_share']:.1%}", cell(own["bytes_per_record"])]
+                 for name, runs in results.items()
+                 if "local_share" in (own := medians(runs.get("firn", [])))])
     counted = [name for name in results if ROWS[name].counts_system_calls]
     print_table(["system calls of all nodes", *names],
                 [line(name, "system_calls") for name in counted])

@@ -74,6 +74,12 @@ def test_promises_get_and_put():
     assert [row[0] for row in rows] == ["get-promises", "put-promises"]
 
 
+def test_mirrors_serve_the_reads_of_their_rows():
+    tables = measure("--systems=firn", "--rows=mirror", "--slices=1")
+    assert len(tables["row"]) == 9
+    assert all(float(share.rstrip("%")) > 50 for _, share, _ in tables["mirrors"])
+
+
 def test_every_call_between_zones_is_delayed():
     if os.geteuid() != 0 or not os.path.exists("/dev/net/tun"):
         pytest.skip("needs root to create network namespaces")
