@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <cstring>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,7 +11,6 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/fork.h"
-#include "base/key_buffer.h"
 #include "base/text/byte_size.h"
 #include "db/engine.h"
 #include "db/read/database_iterator.h"
@@ -23,15 +21,6 @@
 
 namespace firn {
 namespace {
-
-// Precedes each key, so that none looks like a row that the engine interprets.
-constexpr char kMirroredKeyMark = 'm';
-
-std::string MarkedKey(std::string_view key) { return std::string(1, kMirroredKeyMark).append(key); }
-
-std::string MarkedUpperBound(std::optional<std::string_view> upper) {
-  return upper ? MarkedKey(*upper) : std::string(1, kMirroredKeyMark + 1);
-}
 
 UnixTime MirrorTime(std::uint64_t time_ms) {
   return UnixTime(std::min<std::uint64_t>(time_ms, INT64_MAX));
@@ -46,12 +35,7 @@ class EngineRows final : public remote::MirrorRows {
   std::uint64_t version() const override { return snapshot_->sequence(); }
 
   Result<Row> Get(std::string_view key, ReadMode mode) const override {
-    KeyBuffer marked;
-    marked.Reserve(key.size() + 1, 0);
-    *marked.data() = kMirroredKeyMark;
-    std::ranges::copy(key, marked.data() + 1);
-    FIRN_TRY_ASSIGN(TracedRead read,
-                    engine_.Get({marked.data(), key.size() + 1}, {.snapshot = &*snapshot_}, mode));
+    FIRN_TRY_ASSIGN(TracedRead read, engine_.Get(key, {.snapshot = &*snapshot_}, mode));
     const auto expires = static_cast<std::uint64_t>(read.value ? read.trace.expires.count() : 0);
     return Row{std::move(read.value), expires};
   }
@@ -59,8 +43,8 @@ class EngineRows final : public remote::MirrorRows {
   Result<void> Scan(const ScanBounds& bounds, bool is_reverse, ReadMode mode,
                     const Visitor& visit) const override {
     ScanOptions options;
-    options.lower = MarkedKey(bounds.lower);
-    options.upper = MarkedUpperBound(bounds.upper);
+    options.lower = bounds.lower;
+    options.upper = bounds.upper;
     options.snapshot = &*snapshot_;
     const std::unique_ptr<internal::DatabaseIterator> rows = engine_.NewSequencedIterator(options);
     if (mode == ReadMode::kKeysOnly) {
@@ -70,7 +54,7 @@ class EngineRows final : public remote::MirrorRows {
          is_reverse ? rows->Prev() : rows->Next()) {
       const auto expires =
           static_cast<std::uint64_t>(rows->expires().value_or(UnixTime{0}).count());
-      if (!visit({rows->key().substr(1), rows->value(), expires}, rows->sequence().value)) {
+      if (!visit({rows->key(), rows->value(), expires}, rows->sequence().value)) {
         break;
       }
     }
@@ -89,18 +73,18 @@ class EngineStore final : public remote::MirrorStore {
 
   void Add(const remote::Mutation& mutation, std::uint64_t time_ms) override {
     using enum BatchEntry::Kind;
-    key_.assign(1, kMirroredKeyMark).append(mutation.key);
     if (mutation.kind == kDeleteRange) {
-      EncodeRangeDelete(operations_, key_, MarkedUpperBound(mutation.upper));
+      EncodeRangeDelete(operations_, mutation.key, mutation.upper);
     } else if (mutation.kind == kDelete) {
-      EncodeDelete(operations_, key_);
+      EncodeDelete(operations_, mutation.key);
     } else if (mutation.kind != kPut) {
-      EncodePut(operations_, key_, OperandOf(mutation, time_ms), Kind::kMerge);
+      EncodePut(operations_, mutation.key, OperandOf(mutation, time_ms), Kind::kMerge);
     } else if (mutation.expires_at_ms != 0) {
-      EncodePut(operations_, key_, WithExpiry(MirrorTime(mutation.expires_at_ms), mutation.value),
+      EncodePut(operations_, mutation.key,
+                WithExpiry(MirrorTime(mutation.expires_at_ms), mutation.value),
                 Kind::kPutWithExpiry);
     } else {
-      EncodePut(operations_, key_, mutation.value);
+      EncodePut(operations_, mutation.key, mutation.value);
     }
   }
 
@@ -194,7 +178,6 @@ class EngineStore final : public remote::MirrorStore {
 
   const std::shared_ptr<Engine> engine_;
   const std::size_t memory_bytes_;
-  std::string key_;
   std::string operations_;
   std::size_t ended_bytes_ = 0;  // These first operations are whole commits.
   std::uint64_t time_ms_ = 0;

@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from mixed_sample import contents, write_sample
-from pages import Shell, sections
+from pages import DOCS, Shell, sections
 from programs import save_files
 
 on_directory_and_server = pytest.mark.parametrize("on_server", [False, True])
@@ -38,6 +38,14 @@ def test_task_pages_print_what_their_comments_say(python: Shell, page: str, on_s
     for commands in programs:
         assert python.run(commands).splitlines() == re.findall(r"    # (.*)", commands)
     assert any(python.directory.glob("*.db")) != on_server
+
+
+def test_the_mirror_serves_the_reads_of_its_page(python: Shell) -> None:
+    page = "data/mirror.md"
+    save_files(page, python.directory)
+    serve(python, "node")
+    commands, = sections(page).values()
+    assert f"```text\n{python.run(commands).strip()}\n```" in (DOCS / page).read_text()
 
 
 # Applies the rule for `write_time` in firn/change_stream.h, which data/changes.md links to.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A copy of some keys of a cluster in this process, and the rules for reading from it (I-M1 to
-// I-M4). Thread-safe.
+// A copy of some keys of a cluster in this process, and the rules for reading from it (I-L12 to
+// I-L14, decision 52). Thread-safe.
 //
 // No call waits for the mirror. A read that it cannot answer goes to the cluster, and asks for the
 // changes that the copy lacks. The response thus brings the copy up to the revision that the handle

@@ -41,6 +41,14 @@ milliseconds DelayBeforeCopy(const Error& error, std::int64_t failed_copies) {
   return (error.code == ErrorCode::kNoSpace ? kTooLarge : kUsual).Delay(failed_copies);
 }
 
+// The member's advice is for programs that keep their own copy.
+Error MissedChanges() {
+  return {
+      ErrorCode::kNotFound,
+      "it has missed changes, and copies its keys again; if this recurs without a restore, root "
+      "can run 'firn flush --keep-changes 1h'"};
+}
+
 Error Explained(Error error) {
   if (error.code == ErrorCode::kUnsupported) {
     error.context += "; a mirror needs Firn 0.6 or later on all members";
@@ -240,7 +248,7 @@ Result<void> MirrorKeeper::TakeChanges(nanoseconds now) {
   Result<std::optional<ChangePage>> page = feed_->Take();
   if (!page) {
     follow_at_ = now + interval_ / 2;
-    return Tolerate(page.error());
+    return page.error().code == ErrorCode::kNotFound ? MissedChanges() : Tolerate(page.error());
   }
   if (!*page) {
     return {};

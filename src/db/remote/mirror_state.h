@@ -12,6 +12,8 @@
 #include "db/remote/connection.h"
 #include "db/remote/mirror_store.h"
 #include "db/remote/spans.h"
+#include "firn/limits.h"
+#include "format/keyspace.h"
 
 namespace firn::remote {
 
@@ -20,7 +22,7 @@ struct MirroredKeys {
 
   bool HasKey(const KeyspaceId& in, std::string_view key) const {
     return in.number == IdOf(keyspace).number && key >= bounds.lower &&
-           Precedes(key, bounds.upper) && (in.number != 0 || !MayBeRefused(key));
+           Precedes(key, bounds.upper) && !MayBeRefused(in, key);
   }
   bool Covers(const Span& read) const {
     return read.is_key ? HasKey(read.keyspace, read.lower)
@@ -28,9 +30,11 @@ struct MirroredKeys {
                              read.lower >= bounds.lower && !Precedes(bounds.upper, read.upper);
   }
 
-  // The cluster refuses some keys of the default keyspace, and words the error.
-  static bool MayBeRefused(std::string_view key) {
-    return key.empty() || IsKeyspaceKey(key) || key.starts_with("\xff\xff\xff\xff");
+  // The cluster words the error for these.
+  static bool MayBeRefused(const KeyspaceId& in, std::string_view key) {
+    return key.size() > kKeyBytesMax - kKeyspacePrefixBytes ||
+           (in.number == 0 &&
+            (key.empty() || IsKeyspaceKey(key) || key.starts_with("\xff\xff\xff\xff")));
   }
 
   Keyspaces::Reference keyspace{};
