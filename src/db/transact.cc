@@ -249,6 +249,7 @@ class RemoteAttempts final : public PlannedAttempts {
   Result<void> AwaitTurn() override { return {}; }
   bool needs_turn() const override { return false; }
   std::shared_ptr<remote::Hold> remote_hold() const override { return hold_; }
+  void AvoidTentativeReads() override { is_tentative_ = false; }
 
   Transaction Begin() override {
     hold_ = nullptr;
@@ -263,8 +264,9 @@ class RemoteAttempts final : public PlannedAttempts {
       }
     }
     // Only the first attempt bets on the mirror.
-    const auto use = std::exchange(has_begun_, true) ? remote::ReadView::Use::kTransaction
-                                                     : remote::ReadView::Use::kTentativeTransaction;
+    const auto use = std::exchange(is_tentative_, false)
+                         ? remote::ReadView::Use::kTentativeTransaction
+                         : remote::ReadView::Use::kTransaction;
     auto attempt = std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_, use);
     attempt->view().AllowRestart();
     Transaction transaction(std::move(attempt));
@@ -308,7 +310,7 @@ class RemoteAttempts final : public PlannedAttempts {
   const std::shared_ptr<remote::RemoteDatabase> database_;
   const Keyspaces::Reference keyspace_;
   const Body body_;
-  bool has_begun_ = false;
+  bool is_tentative_ = true;  // Describes the next attempt.
   int lost_snapshots_ = 0;
   std::shared_ptr<remote::Hold> hold_;
   std::optional<remote::Hold::ThreadScope> thread_scope_;

@@ -41,6 +41,8 @@ class TransactionAttempts {
   virtual std::chrono::nanoseconds hold_limit() const = 0;
   // On a cluster, the first read takes the snapshot, and waits for the hold.
   virtual Transaction Begin() = 0;
+  // For a caller that will not run the body again. Call it before Begin.
+  virtual void AvoidTentativeReads() {}
   // Other transactions write as this one's holder, so a conflict may not be its own body's fault.
   virtual void NoteSharedHolder() = 0;
   // The hold of the attempt that has begun, if it is on a cluster and has one.

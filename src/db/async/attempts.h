@@ -35,11 +35,14 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
   // Only an attempt in a directory that takes a hold must wait before it begins.
   bool needs_turn() const { return policy_ != nullptr && policy_->needs_turn(); }
   Task<void> AwaitTurn();
+  // See TransactionAttempts.
+  void AvoidTentativeReads() { policy_->AvoidTentativeReads(); }
   // Does not block. Do not call it after Abandon.
   std::shared_ptr<TransactionSource> Begin();
   // Call once after each Begin. Commits after the body's reads, unless the body has failed. Any
-  // error serves for that: the verdict returns it, or runs the body again if the snapshot was lost.
-  // The task fails only if it was cancelled or abandoned before it could commit.
+  // error serves for that: the verdict returns it, or runs the body again if the snapshot was lost
+  // or the mirror was stale. If the cluster cannot tell the latter, the verdict has that error
+  // instead. The task fails only if it was cancelled or abandoned before it could commit.
   Task<Verdict> End(Result<void> body, WriteOptions options);
   // Ends the transaction and its hold, or lets the task that is using them do so.
   void Abandon();

@@ -105,6 +105,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
   // The calls whose callbacks have not run.
   std::size_t size() const { return calls_.size(); }
+  // While this is true, a read must not bypass the loop: it could miss a cancelled write.
+  bool has_cancelled_commits() const { return cancelled_commits_ > 0; }
   bool is_usable() const { return !mark_.is_inherited() && !is_stopped_; }
   const std::shared_ptr<const Body>& body() const { return body_; }
   const std::shared_ptr<HoldRequests>& hold_requests() const { return hold_requests_; }
