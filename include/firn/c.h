@@ -361,7 +361,9 @@ FIRN_API firn_error* firn_transaction_commit(firn_transaction* transaction,
                                              const firn_write_options* options);
 /* Runs `body` in a transaction and commits it, retrying on conflict like Database::Transact. If
  * `body` returns an error, nothing is written, and the call returns that error. But if a cluster
- * has lost the transaction's snapshot, the call frees the error and runs `body` again. */
+ * has lost the transaction's snapshot, or if `body` has read stale data from a mirror, the call
+ * frees the error and runs `body` again. If it cannot ask the cluster whether the mirror was stale,
+ * it frees the error and returns that failure. */
 FIRN_API firn_error* firn_transact(const firn_database* database,
                                    firn_error* (*body)(void* context, firn_transaction*),
                                    void* context, const firn_write_options* options);
@@ -519,6 +521,10 @@ FIRN_API firn_error* firn_set_scrub(firn_database* database, uint64_t bytes_per_
 /* Stores the scrub's counters. Returns the first known damage, or NULL if there is none. */
 FIRN_API firn_error* firn_get_scrub_status(const firn_database* database, uint64_t* passes,
                                            uint64_t* bytes_read);
+/* Returns NULL unless the database's URL asks for a mirror. Never waits for the cluster. The value
+ * has one "name: value" line for each of state, sequence, lag_us, memory_bytes, local_reads,
+ * remote_reads and copies: see MirrorStatus in firn/statistics.h. An "error" line may follow. */
+FIRN_API firn_value* firn_get_mirror_status(const firn_database* database);
 FIRN_API firn_error* firn_estimate(const firn_database* database, const char* lower,
                                    size_t lower_size, const char* upper, size_t upper_size,
                                    uint64_t* bytes, uint64_t* entries);

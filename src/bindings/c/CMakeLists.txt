@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # firn/c.h
-firn_part(c SOURCES archive.cc c.cc options.cc tuple_key.cc
+firn_part(c SOURCES archive.cc c.cc mirror.cc options.cc tuple_key.cc
   USES archive stores db db_remote format base)
 target_compile_definitions(firn_c PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 # Its functions that are in libfirn_s3 (cmake/S3.cmake), and so hold machine code.

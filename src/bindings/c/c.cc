@@ -656,14 +656,16 @@ firn_error* firn_transaction_commit(firn_transaction* transaction,
 firn_error* firn_transact(const firn_database* database,
                           firn_error* (*body)(void* context, firn_transaction*), void* context,
                           const firn_write_options* options) {
+  const Error body_failure{ErrorCode::kInvalidArgument, {}};
   std::unique_ptr<firn_error> failed;  // An attempt that failed may be followed by another.
   const Result<void> committed = database->database.Transact(
       [&](Transaction& transaction) -> Result<void> {
         firn_transaction lent{std::move(transaction)};
         failed.reset(body(context, &lent));
         transaction = std::move(lent.transaction);
-        return failed == nullptr ? Result<void>() : Error{ErrorCode::kInvalidArgument, {}};
+        return failed == nullptr ? Result<void>() : body_failure;
       },
       Or(options));
-  return failed != nullptr ? failed.release() : ErrorOf(committed);
+  return failed != nullptr && committed.error() == body_failure ? failed.release()
+                                                                : ErrorOf(committed);
 }

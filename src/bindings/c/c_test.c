@@ -284,6 +284,7 @@ static void TestTree(firn_database* database, const char* directory) {
   uint64_t passes = 1;
   OK(firn_get_scrub_status(database, &passes, &bytes));
   CHECK(passes == 0 && bytes == 0);
+  CHECK(firn_get_mirror_status(database) == NULL);
   OK(firn_set_scrub(database, UINT64_MAX, 60000));
   while (passes == 0) {
     OK(firn_get_scrub_status(database, &passes, &bytes));
