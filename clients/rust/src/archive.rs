@@ -9,6 +9,7 @@ use crate::database::c_path;
 use crate::error::{Error, Result, check};
 use crate::handle::Handle;
 use crate::options::Purpose;
+use crate::status_lines::StatusLines;
 use crate::{Database, Options, callbacks, ffi, time};
 
 /// A continuous backup of one database in a directory or a bucket. It is about a second behind,
@@ -262,19 +263,13 @@ pub struct ArchiveStatus {
 }
 
 impl ArchiveStatus {
-    /// Reads "name: value" lines. The error comes last, and may have several lines.
     pub(crate) fn parse(text: &str) -> Self {
-        let (numbers, error) = text.split_once("\nerror: ").unzip();
-        let number = |name: &str| {
-            let mut lines = numbers.unwrap_or(text).lines();
-            lines
-                .find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")?.parse().ok())
-                .unwrap_or(0)
-        };
+        let lines = StatusLines::new(text);
+        let number = |name: &str| lines.number(name);
         Self {
             lag: Duration::from_millis(number("lag_ms")),
             archived_sequence: number("archived_sequence"),
-            error: error.map(|error| error.trim_end().into()),
+            error: lines.error(),
             is_stopped: number("is_stopped") != 0,
             gaps: number("gaps"),
             backlog_bytes: number("backlog_bytes"),

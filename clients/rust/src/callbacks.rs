@@ -60,6 +60,8 @@ pub enum EventKind {
     ReadOnly,
     /// An event that this version of the crate has no name for.
     Other,
+    /// A mirror sends its reads to the cluster. Each cause is reported once.
+    Mirror,
 }
 
 type Merge = Arc<dyn Fn(&[u8], Option<&[u8]>, &[u8]) -> MergeResult + Send + Sync>;
@@ -248,6 +250,7 @@ unsafe extern "C" fn call_listener(context: *mut c_void, kind: *const c_char, te
         "no space" => EventKind::NoSpace,
         "space again" => EventKind::SpaceAgain,
         "read-only" => EventKind::ReadOnly,
+        "mirror" => EventKind::Mirror,
         _ => EventKind::Other,
     };
     drop(contain(|| listener(Event { kind, text: &text }))); // The panic hook has reported it.

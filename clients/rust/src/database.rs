@@ -11,8 +11,8 @@ use crate::handle::Handle;
 use crate::options::Purpose;
 use crate::pinned::take_value;
 use crate::{
-    ArchiveStatus, BulkLoad, Changes, Keyspace, KeyspaceOptions, MutableOption, Options,
-    ScrubStatus, SharedDatabase, Statistics, callbacks, ffi, time,
+    ArchiveStatus, BulkLoad, Changes, Keyspace, KeyspaceOptions, MirrorStatus, MutableOption,
+    Options, ScrubStatus, SharedDatabase, Statistics, callbacks, ffi, time,
 };
 
 /// An open database. It dereferences to its default [`Keyspace`], which has the reads and writes.
@@ -215,6 +215,12 @@ impl Database {
         let damage =
             unsafe { check(ffi::firn_get_scrub_status(self.raw(), &mut passes, &mut bytes_read)) };
         ScrubStatus { passes, bytes_read, damage: damage.err() }
+    }
+
+    /// Returns the state of the mirror that a URL such as `firn://db1/prices?mirror=1s` asks for, or
+    /// `None` without a mirror. It never waits for the cluster.
+    pub fn mirror_status(&self) -> Option<MirrorStatus> {
+        MirrorStatus::of(self)
     }
 
     /// Returns the engine's counters. On a cluster, they are 0.

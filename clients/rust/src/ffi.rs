@@ -399,6 +399,7 @@ functions! {
         -> *mut firn_error;
     fn firn_get_scrub_status(database: *const firn_database, passes: *mut u64,
         bytes_read: *mut u64) -> *mut firn_error;
+    fn firn_get_mirror_status(database: *const firn_database) -> *mut firn_value;
     fn firn_estimate(database: *const firn_database, lower: *const u8, lower_size: usize,
         upper: *const u8, upper_size: usize, bytes: *mut u64, entries: *mut u64)
         -> *mut firn_error;

@@ -234,6 +234,9 @@ impl Keyspace {
     /// returned. It never runs again after a panic or an
     /// [`UnknownOutcome`](crate::ErrorKind::UnknownOutcome).
     ///
+    /// A mirror is the exception, because the first run may read stale data. Then `body` runs again,
+    /// whether it has returned or panicked. If the cluster cannot tell, that error is the result.
+    ///
     /// Each write has the [options](Self::with) of the handle that names its keyspace, as in
     /// [`Transaction::commit`].
     ///

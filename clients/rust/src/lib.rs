@@ -107,6 +107,7 @@ mod ffi;
 mod handle;
 mod iter;
 mod keyspace;
+mod mirror;
 mod option_value;
 mod options;
 mod pinned;
@@ -115,6 +116,7 @@ mod reader;
 mod shared_database;
 mod snapshot;
 mod statistics;
+mod status_lines;
 mod time;
 mod transact;
 mod transaction;
@@ -140,6 +142,7 @@ pub use encryption::{ArchiveKey, OldKey};
 pub use error::{Error, ErrorKind, Result};
 pub use iter::{Iter, Keys};
 pub use keyspace::Keyspace;
+pub use mirror::{MirrorState, MirrorStatus};
 pub use option_value::OptionValue;
 pub use options::{
     Compression, Durability, KeyspaceOptions, MutableOption, Options, Resources, WalAppend,

@@ -4,11 +4,12 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use std::{env, fs, io, thread};
 
 use firn::ErrorKind::{Closed, SnapshotLost, Unavailable, UnknownOutcome, Unsupported};
-use firn::{Batch, Database, Options, Reader, Result, ScrubStatus};
+use firn::{Batch, Database, EventKind, MirrorState, Options, Reader, Result, ScrubStatus};
 use tempfile::TempDir;
 
 use crate::{MINUTE, failure, model, text, watches};
@@ -217,5 +218,47 @@ fn calls_without_a_result_report_an_outage_later() -> Result<()> {
         threads.spawn(|| assert_eq!(failure(db.range(..).nth(1).unwrap()), Unavailable));
         assert!([Unavailable, UnknownOutcome].contains(&failure(db.put("k", "w"))));
     });
+    Ok(())
+}
+
+#[test]
+fn a_mirror_has_a_status_and_reports_its_fallback() -> Result<()> {
+    let mut node = Node::start();
+    let (sender, events) = mpsc::channel();
+    let options = Options::new().event_listener(move |event| _ = sender.send(event.kind));
+    let db = Database::open(node.url("60s") + "&mirror=1h")?;
+    let hasty = Database::open_with(node.url("60s") + "&mirror=10ms", &options)?;
+    assert_eq!(node.open().mirror_status(), None);
+    node.kill();
+    assert_eq!(db.get("key")?, None);
+    let status = db.mirror_status().unwrap();
+    assert_eq!((status.state, status.local_reads, status.error), (MirrorState::Current, 1, None));
+    assert_eq!(events.recv_timeout(MINUTE), Ok(EventKind::Mirror));
+    hasty.close()
+}
+
+#[test]
+fn a_body_that_fails_on_a_mirror_is_validated() -> Result<()> {
+    let mut node = Node::start();
+    let writer = node.open();
+    let db = Database::open(node.url("60s") + "&mirror=1h")?;
+    for (key, panics) in [("error", false), ("panic", true)] {
+        let found = db.try_transact(|transaction| {
+            transaction.get(key)?.ok_or_else(|| {
+                writer.put(key, "new").unwrap();
+                assert!(!panics, "stale");
+                io::Error::other("stale")
+            })
+        });
+        assert_eq!(found.unwrap(), b"new");
+    }
+    let db = Database::open(node.url("500ms") + "&open_timeout=60s&mirror=1h")?;
+    while db.mirror_status().unwrap().state != MirrorState::Current {}
+    let failed = db.try_transact(|transaction| -> Result<(), Box<dyn std::error::Error>> {
+        transaction.get("error")?;
+        node.kill();
+        Err("unvalidated".into())
+    });
+    assert_eq!(failed.unwrap_err().downcast::<firn::Error>().unwrap().kind(), Unavailable);
     Ok(())
 }
