@@ -83,7 +83,8 @@ CallId AsyncLoop::Open() {
                [this](firn::Database opened) {
                  OpenDatabase open(std::move(opened));
                  database_ = open.shared();
-                 std::unique_ptr<Database> adopted = Database::Adopt(std::move(open), location());
+                 std::unique_ptr<Database> adopted =
+                     Database::Adopt(std::move(open), location(), request_->mirror_warnings);
                  dependents_ = adopted->dependents();
                  return py::cast(std::move(adopted));
                });

@@ -71,6 +71,7 @@ class AsyncLoop {
   void Cancel(CallId id);
   int descriptor() const { return descriptor_; }
   bool is_idle() const { return loop_ == nullptr || loop_->size() == 0; }
+  bool has_cancelled_commits() const { return loop_ != nullptr && loop_->has_cancelled_commits(); }
   const std::string& location() const { return request_->path; }
   bool is_cluster() const { return request_->is_cluster(); }
   // Throws in a forked child.

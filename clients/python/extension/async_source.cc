@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "db/async/cursor.h"
+#include "mirror_get.h"
 
 namespace firn::python {
 namespace {
@@ -25,6 +26,19 @@ py::object ListOf(const async::Rows& rows) {
 ScanOptions RangeOf(const py::handle& lower, const py::handle& upper, const py::handle& prefix,
                     bool reverse) {
   return ScanOptionsOf(BoundOf(lower), BoundOf(upper), BoundOf(prefix), reverse);
+}
+
+// Returns False unless the mirror has the answer. `database` must be no snapshot or transaction.
+py::object GetAtOnce(const AsyncSource& database, const py::handle& key) {
+  const Text text = TextOf(key);
+  database.loop().CheckProcess();
+  database.dependents().WarnOfMirror();
+  std::optional<std::string> value;
+  return !database.loop().has_cancelled_commits() &&
+                 GetFromMirror(*database.keyspace(), {&text.view, 1}, ReadMode::kValues,
+                               {&value, 1})
+             ? BytesOrNone(value)
+             : py::bool_(false);
 }
 
 class AsyncSnapshot final : public AsyncSource {
@@ -49,6 +63,7 @@ class AsyncSnapshot final : public AsyncSource {
 }  // namespace
 
 Task<async::Values> AsyncSource::Read(std::vector<std::string> keys, ReadMode mode) const {
+  dependents_->WarnOfMirror();
   return source<async::Source>()->MultiGet(
       {.keyspace = keyspace(), .keys = std::move(keys), .mode = mode});
 }
@@ -81,6 +96,7 @@ CallId AsyncSource::MultiGet(const py::object& keys) const {
 }
 
 CallId AsyncSource::Count(ScanOptions range) const {
+  dependents_->WarnOfMirror();
   return loop_->Start(source<async::Source>()->Count(keyspace(), std::move(range)),
                       [](std::uint64_t count) { return py::int_(count); });
 }
@@ -88,6 +104,7 @@ CallId AsyncSource::Count(ScanOptions range) const {
 Feed AsyncSource::Scan(ScanOptions range, ReadMode mode) const {
   static constexpr std::size_t kFetchMax = 1024;
   loop_->CheckProcess();
+  dependents_->WarnOfMirror();
   auto cursor = dependents_->Add(source<async::Source>()->Scan(keyspace(), std::move(range), mode),
                                  "scan's database");
   return {[loop = loop_, cursor = std::move(cursor), size = InitialFetchSize()]() mutable {
@@ -103,6 +120,9 @@ AsyncSourceClass DefineAsyncSource(py::module_& module) {
   AsyncSourceClass source(module, "_Source", py::module_local());
   source.def(py::init<std::shared_ptr<AsyncLoop>, const Database&>())
       .def("get", &AsyncSource::Get)
+      .def("get_at_once", &GetAtOnce)
+      .def("has_mirror", [](const AsyncSource& self) { return self.dependents().has_mirror(); })
+      .def("warn_of_mirror", [](const AsyncSource& self) { self.dependents().WarnOfMirror(); })
       .def("contains", &AsyncSource::Contains)
       .def("multi_get", &AsyncSource::MultiGet)
       .def("count",

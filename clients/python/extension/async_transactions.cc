@@ -14,6 +14,18 @@ namespace {
 
 using async::TransactionSource;
 
+struct CommitProgress {
+  bool has_begun = false;
+  bool is_refused = false;  // It has written nothing, because the reads were out of date.
+};
+
+Task<void> NoteRefusal(Task<void> commit, std::shared_ptr<CommitProgress> progress) {
+  const Result<void> committed = co_await commit;
+  progress->is_refused = !committed && (committed.error().code == ErrorCode::kConflict ||
+                                        committed.error().code == ErrorCode::kSnapshotLost);
+  co_return committed;
+}
+
 class AsyncTransaction final : public AsyncSource {
  public:
   // A lent transaction belongs to transact, which still needs it after a discard.
@@ -23,7 +35,8 @@ class AsyncTransaction final : public AsyncSource {
   AsyncTransaction(const AsyncTransaction& whole, const AsyncSource& keyspace)
       : AsyncSource(whole, keyspace),
         is_lent_(whole.is_lent_),
-        has_inner_failure_(whole.has_inner_failure_) {}
+        has_inner_failure_(whole.has_inner_failure_),
+        commit_(whole.commit_) {}
 
   CallId Open() const { return loop().Start(source<TransactionSource>()->Open()); }
   void Write(WriteBatch& operations, const py::handle& expire_after) const {
@@ -46,7 +59,8 @@ class AsyncTransaction final : public AsyncSource {
     const std::shared_ptr<TransactionSource> transaction = source<TransactionSource>();
     held().End();
     BeforeWrite();
-    return loop().Start(transaction->Commit(options));
+    commit_->has_begun = true;
+    return loop().Start(NoteRefusal(transaction->Commit(options), commit_));
   }
   void Discard() {
     if (!is_lent_ && !held().released()) {
@@ -67,12 +81,15 @@ class AsyncTransaction final : public AsyncSource {
     return !is_inner && !has_ended();
   }
   bool has_ended() const { return held().has_ended(); }
+  bool has_begun_commit() const { return commit_->has_begun; }
+  bool is_refused() const { return commit_->is_refused; }
 
  private:
   std::size_t InitialFetchSize() const override { return 1; }
 
   const bool is_lent_;
   std::shared_ptr<bool> has_inner_failure_ = std::make_shared<bool>(false);
+  std::shared_ptr<CommitProgress> commit_ = std::make_shared<CommitProgress>();
 };
 
 std::shared_ptr<async::Attempts> NewAttempts(const AsyncSource& database) {
@@ -108,15 +125,23 @@ class AsyncAttempts {
       return py::bool_(verdict.runs_again);
     });
   }
+  // Whether the attempt may have read stale data from a mirror.
+  bool is_tentative() const { return conflicts_ == 1 && database_.dependents().has_mirror(); }
   // Whether a body that has raised may have done so because the cluster has lost its snapshot.
   bool may_rerun() const {
     const std::shared_ptr<TransactionSource> current = current_.lock();
     return database_.dependents().is_remote() && current != nullptr && current->is_open();
   }
+  // Ends the attempt without a commit. It raises only if it cannot validate the reads.
   CallId Fail() const {
+    const Error no_commit{ErrorCode::kClosed, {}};
     return database_.loop().Start(
-        Use()->End(Error{ErrorCode::kClosed, {}}, options_),
-        [](const async::Attempts::Verdict& verdict) { return py::bool_(verdict.runs_again); });
+        Use()->End(no_commit, options_), [no_commit](async::Attempts::Verdict verdict) {
+          if (!verdict.runs_again && verdict.outcome.error() != no_commit) {
+            Value(std::move(verdict.outcome));
+          }
+          return py::bool_(verdict.runs_again);
+        });
   }
   void End() {
     body_->body = nullptr;
@@ -188,7 +213,9 @@ void DefineAsyncTransactions(py::module_& module, AsyncSourceClass& source) {
       .def("discard", &AsyncTransaction::Discard)
       .def("enter", &AsyncTransaction::Enter)
       .def("exit", &AsyncTransaction::Exit)
-      .def("has_ended", &AsyncTransaction::has_ended);
+      .def("has_ended", &AsyncTransaction::has_ended)
+      .def("has_begun_commit", &AsyncTransaction::has_begun_commit)
+      .def("is_refused", &AsyncTransaction::is_refused);
   py::class_<AsyncAttempts>(module, "_Attempts", py::module_local())
       .def(py::init<const AsyncSource&, const py::handle&>())
       .def("body", &AsyncAttempts::body)
@@ -196,6 +223,7 @@ void DefineAsyncTransactions(py::module_& module, AsyncSourceClass& source) {
       .def("await_turn", &AsyncAttempts::AwaitTurn)
       .def("begin", &AsyncAttempts::Begin)
       .def("commit", &AsyncAttempts::Commit)
+      .def("is_tentative", &AsyncAttempts::is_tentative)
       .def("may_rerun", &AsyncAttempts::may_rerun)
       .def("fail", &AsyncAttempts::Fail)
       .def("end", &AsyncAttempts::End);

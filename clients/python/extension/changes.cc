@@ -380,7 +380,10 @@ void CheckBodyHasRun(const py::object& result, const py::object& transaction) {
 
 // Lends `transaction` to `body`. The Python object ends on return, even if the application keeps a
 // reference, for example in a generator.
-BodyOutcome RunBody(const Database& database, const py::function& body, Transaction& transaction) {
+//
+// A body that has ended the transaction itself runs again only if it may have read stale data.
+BodyOutcome RunBody(const Database& database, const py::function& body, Transaction& transaction,
+                    bool is_tentative) {
   struct DiscardGuard {
     ~DiscardGuard() { transaction.Discard(); }
     HeldTransaction& transaction;
@@ -403,6 +406,9 @@ BodyOutcome RunBody(const Database& database, const py::function& body, Transact
     }
     outcome.needs_commit = lent.NeedsCommit();
   } catch (const py::error_already_set& exception) {
+    if (!exception.matches(PyExc_Exception)) {
+      throw;  // An interrupt or an exit must not wait for a validation.
+    }
     outcome.exception = exception;
   }
   if (outcome.needs_commit) {
@@ -410,15 +416,27 @@ BodyOutcome RunBody(const Database& database, const py::function& body, Transact
   } else if (kept != nullptr) {
     TransactionSlot slot = TakeSlot(*kept);
     transaction = std::move(slot.transaction);
-    outcome.may_rerun =
-        !slot.is_spent && outcome.exception && outcome.exception->matches(PyExc_Exception);
+    outcome.may_rerun = is_tentative || (!slot.is_spent && outcome.exception);
   }
   return outcome;
+}
+
+// Like `raise error from cause`.
+[[noreturn]] void ThrowFrom(const Error& error, const py::error_already_set& cause) {
+  Failure(error).Restore();
+  const py::error_already_set raised;
+  if (cause.trace()) {
+    PyException_SetTraceback(cause.value().ptr(), cause.trace().ptr());
+  }
+  PyException_SetCause(raised.value().ptr(), cause.value().inc_ref().ptr());
+  throw py::error_already_set(raised);
 }
 
 // The engine's loop runs without the GIL, because it may wait for the body of another thread.
 py::object Transact(const Database& self, const py::function& body, const py::object& durability) {
   const WriteOptions options = WriteOptionsOf(durability);
+  const Error no_commit{ErrorCode::kClosed, {}};
+  self.dependents()->WarnOfMirror();
   const std::shared_ptr<OpenDatabase> database = self.held()->Use();
   const GreenletTracker tracker;
   BodyOutcome outcome{.needs_commit = true};
@@ -433,19 +451,23 @@ py::object Transact(const Database& self, const py::function& body, const py::ob
             ThrowIfInterrupted(interruption);
             if (outcome.may_rerun) {
               outcome = {};  // Frees what the last attempt has returned or raised.
+              const bool is_tentative = conflicts == 0 && self.dependents()->has_mirror();
               WarnIfStarving(conflicts++);
-              outcome = RunBody(self, body, transaction);
+              outcome = RunBody(self, body, transaction, is_tentative);
             }
           });
-          return outcome.needs_commit ? Result<void>() : Error{ErrorCode::kClosed, {}};
+          return outcome.needs_commit ? Result<void>() : no_commit;
         },
         options);
   }
   ThrowIfInterrupted(interruption);
-  if (outcome.exception) {
+  if (outcome.exception && committed.error() == no_commit) {
     throw py::error_already_set(*outcome.exception);
   }
-  if (outcome.needs_commit) {
+  if (outcome.exception) {
+    ThrowFrom(committed.error(), *outcome.exception);
+  }
+  if (!committed && committed.error() != no_commit) {
     Value(std::move(committed));
   }
   return outcome.result;
@@ -572,6 +594,7 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
   database.def("batch", [](const Database& self) { return Batch(self); })
       .def("transaction",
            [](const Database& self) {
+             self.dependents()->WarnOfMirror();
              return HeldTransaction(self, self.held()->UseToDerive()->Begin());
            })
       .def("transact", &Transact, py::arg("body"), py::kw_only(),

@@ -16,6 +16,7 @@
 #include "gil.h"
 #include "lifetime.h"
 #include "local_copy.h"
+#include "mirror_get.h"
 #include "open_request.h"
 #include "options.h"
 #include "values.h"
@@ -186,6 +187,18 @@ py::list ReportOf(const std::vector<LevelInfo>& levels) {
   return report;
 }
 
+py::object GetMirrorStatus(const Database& self) {
+  const std::optional<MirrorStatus> status = (*self.held()->UseToDerive())->GetMirrorStatus();
+  if (!status) {
+    return py::none();
+  }
+  return py::dict("state"_a = Name(status->state), "sequence"_a = status->sequence,
+                  "lag"_a = std::chrono::duration<double>(status->lag).count(),
+                  "memory_bytes"_a = status->memory_bytes, "local_reads"_a = status->local_reads,
+                  "remote_reads"_a = status->remote_reads, "copies"_a = status->copies,
+                  "error"_a = TextOrNone(status->error));
+}
+
 // On a cluster, C++ returns these reports empty.
 template <typename Report>
 void DefineReport(DatabaseClass& type, const char* name, Report (firn::Database::*get)() const) {
@@ -260,6 +273,7 @@ void DefineMaintenance(DatabaseClass& type) {
   DefineReport(type, "blob_files", &firn::Database::BlobFiles);
   DefineReport(type, "statistics", &firn::Database::GetStatistics);
   DefineReport(type, "scrub_status", &firn::Database::GetScrubStatus);
+  type.def("mirror_status", &GetMirrorStatus);
   type.def("flush",
            [](const Database& self) {
              self.DoInterruptibly([](firn::Database& database) { return database.Flush(); });
@@ -410,7 +424,11 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
                                          const py::kwargs& arguments) {
   const OpenRequest request(directory, archive, arguments);
   if (request.is_cluster()) {
-    return Adopt(OpenDatabase(Value(WithoutGil([&] { return request.Open(); }))), request.path);
+    std::unique_ptr<Database> database =
+        Adopt(OpenDatabase(Value(WithoutGil([&] { return request.Open(); }))), request.path,
+              request.mirror_warnings);
+    database->dependents()->WarnOfMirror();
+    return database;
   }
   if (!request.options.options().in_memory) {
     FinishDroppedHandles(request.path);
@@ -427,14 +445,37 @@ Database::~Database() {
   }
 }
 
-std::unique_ptr<Database> Database::Adopt(OpenDatabase database, const std::string& location) {
+std::unique_ptr<Database> Database::Adopt(OpenDatabase database, const std::string& location,
+                                          std::shared_ptr<MirrorWarnings> mirror_warnings) {
   const auto lifetime = std::make_shared<Lifetime>(database.shared());
-  auto dependents = std::make_shared<Dependents>(lifetime, database->is_remote());
+  auto dependents = std::make_shared<Dependents>(
+      lifetime, database->is_remote(),
+      database->GetMirrorStatus() ? std::move(mirror_warnings) : nullptr);
   return std::unique_ptr<Database>(
       new Database(std::move(dependents), std::move(database), WithoutSecrets(location), true));
 }
 
+// A get from the mirror keeps the GIL. Beside a busy thread, regaining it takes milliseconds.
+py::object Database::Get(std::string_view key) const {
+  dependents()->WarnOfMirror();
+  const std::shared_ptr<OpenDatabase> database = held_->Use();
+  std::optional<std::string> value;
+  return GetFromMirror(**database, {&key, 1}, ReadMode::kValues, {&value, 1})
+             ? BytesOrNone(value)
+             : ReadOne(**database, key, {});
+}
+
+bool Database::Contains(std::string_view key) const {
+  dependents()->WarnOfMirror();
+  const std::shared_ptr<OpenDatabase> database = held_->Use();
+  std::optional<std::string> value;
+  return GetFromMirror(**database, {&key, 1}, ReadMode::kKeysOnly, {&value, 1})
+             ? value.has_value()
+             : ProbeOne(**database, key, {});
+}
+
 py::list Database::MultiGet(KeySpan keys) const {
+  dependents()->WarnOfMirror();
   std::optional<Snapshot> snapshot;
   if (FirstChunk(keys).size() < keys.size()) {
     snapshot = held_->Use()->TakeSnapshot();

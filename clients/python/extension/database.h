@@ -25,6 +25,7 @@
 #include "gil.h"
 #include "greenlet_tracker.h"
 #include "lifetime.h"
+#include "mirror_warnings.h"
 #include "values.h"
 
 namespace firn::python {
@@ -85,10 +86,21 @@ class Held final : public Dependent {
 // The objects to release when one database closes.
 class Dependents {
  public:
-  Dependents(std::weak_ptr<Lifetime> lifetime, bool is_remote)
-      : lifetime_(std::move(lifetime)), is_remote_(is_remote) {}
+  // `mirror_warnings` is null without a mirror.
+  Dependents(std::weak_ptr<Lifetime> lifetime, bool is_remote,
+             std::shared_ptr<MirrorWarnings> mirror_warnings)
+      : lifetime_(std::move(lifetime)),
+        is_remote_(is_remote),
+        mirror_warnings_(std::move(mirror_warnings)) {}
 
   bool is_remote() const { return is_remote_; }
+  bool has_mirror() const { return mirror_warnings_ != nullptr; }
+  // Call it before a read uses any object, because a warning runs the program's code.
+  void WarnOfMirror() const {
+    while (const auto text = has_mirror() ? mirror_warnings_->TakeNewest() : std::nullopt) {
+      Warn(text->c_str());
+    }
+  }
   std::shared_ptr<Lifetime> lifetime() const { return lifetime_.lock(); }
   // For a read that uses no Held.
   void NoteUse() const {
@@ -123,6 +135,7 @@ class Dependents {
 
   std::weak_ptr<Lifetime> lifetime_;
   bool is_remote_;
+  std::shared_ptr<MirrorWarnings> mirror_warnings_;
   bool is_released_ = false;
   std::vector<std::weak_ptr<Dependent>> members_;
   std::size_t prune_at_ = kPruneAtMin;
@@ -261,21 +274,24 @@ class Database final : public Reader {
  public:
   static std::unique_ptr<Database> Open(const py::object& directory, const py::object& archive,
                                         const py::kwargs& arguments);
-  static std::unique_ptr<Database> Adopt(OpenDatabase database, const std::string& location);
+  static std::unique_ptr<Database> Adopt(OpenDatabase database, const std::string& location,
+                                         std::shared_ptr<MirrorWarnings> mirror_warnings = nullptr);
   static std::unique_ptr<Database> AdoptKeyspace(std::shared_ptr<Dependents> dependents,
                                                  OpenDatabase keyspace, std::string name);
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
   ~Database() override;
 
-  py::object Get(std::string_view key) const override { return ReadOne(**held_->Use(), key, {}); }
-  bool Contains(std::string_view key) const override { return ProbeOne(**held_->Use(), key, {}); }
+  py::object Get(std::string_view key) const override;
+  bool Contains(std::string_view key) const override;
   py::list MultiGet(KeySpan keys) const override;
   std::uint64_t Count(const ScanOptions& range) const override {
+    dependents()->WarnOfMirror();
     return held_->Use()->Read(
         [&](const firn::Database& database) { return database.Count(range); });
   }
   Iterator NewIterator(const ScanOptions& options) const override {
+    dependents()->WarnOfMirror();
     return held_->UseToDerive()->NewIterator(options);
   }
 

@@ -48,9 +48,16 @@ py::dict GetReaderStatus(const Database& self) {
 
 std::unique_ptr<Database> OpenReader(const py::object& directory, const py::kwargs& arguments) {
   const std::string path = PathOf(directory);
-  const OpenOptions options = OpenOptionsOf(arguments, {OptionScope::kReader});
+  OpenOptions options = OpenOptionsOf(arguments, {OptionScope::kReader});
+  const auto mirror_warnings = std::make_shared<MirrorWarnings>();
+  if (IsClusterUrl(path)) {
+    options.options().callbacks.event = mirror_warnings->Listener();
+  }
   firn::Reader reader = Interruptible(IsClusterUrl(path), [=] { return options.OpenReader(path); });
-  return Database::Adopt(OpenDatabase::Of(std::move(reader)), path);
+  std::unique_ptr<Database> database =
+      Database::Adopt(OpenDatabase::Of(std::move(reader)), path, mirror_warnings);
+  database->dependents()->WarnOfMirror();
+  return database;
 }
 
 }  // namespace

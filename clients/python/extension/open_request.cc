@@ -18,6 +18,9 @@ OpenRequest::OpenRequest(const py::object& directory, const py::object& archive,
   if (!is_archived && (address.has_key() || HasOptionFor(arguments, OptionScope::kArchive))) {
     throw py::type_error("local_bytes_max and the archive_ options need the option archive");
   }
+  if (is_cluster()) {
+    options.options().callbacks.event = mirror_warnings->Listener();
+  }
 }
 
 bool OpenRequest::is_cluster() const { return !is_archived && IsClusterUrl(path); }

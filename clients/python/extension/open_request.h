@@ -3,11 +3,13 @@
 // The arguments of firn.open and firn.aio.open. Only the constructor requires the GIL.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "firn/database.h"
 #include "firn/open_options.h"
+#include "mirror_warnings.h"
 #include "open_store.h"
 #include "pybind.h"
 
@@ -26,6 +28,7 @@ struct OpenRequest {
   bool is_archived;
   StoreAddress address;
   OpenOptions options;
+  std::shared_ptr<MirrorWarnings> mirror_warnings = std::make_shared<MirrorWarnings>();
 };
 
 }  // namespace firn::python

@@ -377,7 +377,10 @@ void DefineSnapshot(py::module_& module, DatabaseClass& database) {
              return self;
            })
       .def("__exit__", [](HeldSnapshot& self, const py::args&) { self.Exit(); });
-  database.def("snapshot", [](const Database& self) { return HeldSnapshot(self); });
+  database.def("snapshot", [](const Database& self) {
+    self.dependents()->WarnOfMirror();
+    return HeldSnapshot(self);
+  });
 }
 
 }  // namespace firn::python

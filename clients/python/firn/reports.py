@@ -54,6 +54,27 @@ class ReaderStatus(typing.TypedDict):
     error: str | None
 
 
+class MirrorStatus(typing.TypedDict):
+    """The result of `Database.mirror_status`.
+
+    - `state` is `"current"` while reads run in this process. They go to the cluster while the
+      mirror is `"copying"` the keys, is `"behind"` its lag, or has `"stopped"` and will try again.
+    - `sequence` is the last write that the copy has.
+    - `lag` is in seconds. The copy has every write that was acknowledged at least this long ago.
+    - `local_reads` and `remote_reads` count each get, multi-get, count and page of a scan.
+    - `copies` counts how often the mirror has copied all keys.
+    - `error` is the last failure of a mirror that is not current, or `None`.
+    """
+    state: typing.Literal["copying", "current", "behind", "stopped"]
+    sequence: int
+    lag: float
+    memory_bytes: int
+    local_reads: int
+    remote_reads: int
+    copies: int
+    error: str | None
+
+
 class ArchiveStatus(typing.TypedDict):
     """The result of `Database.archive_status`. The requests and transfers count from the opening of
     the database.

@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable
 
 from firn import _engine, errors
 from firn._engine import _Operations
+from firn.aio._driver import Driver
 from firn.aio._reader import Reader, check_keyspace
 from firn.aio._refusals import PICKLE, WITH, refuses
 from firn.views import Text
@@ -194,11 +195,20 @@ async def _run_body(body: Callable[[Transaction], Awaitable[_Result]], transacti
             RUNNING_BODY.reset(token)
 
 
+async def _has_read_stale_data(driver: Driver, attempts: "_engine._Attempts",
+                               transaction: Transaction) -> bool:
+    """Ends an attempt on a mirror that `transact` does not commit."""
+    if transaction._source.has_begun_commit():
+        return transaction._source.is_refused()
+    return bool(await driver.call(attempts.fail))
+
+
 async def transact(database: "Database", body: Callable[[Transaction], Awaitable[_Result]],
                    durability: "_Durability | None") -> _Result:
     """The native attempts decide when the body runs again, and which keys it then holds."""
     driver = database._driver
     driver.check_usable()
+    database._source.warn_of_mirror()
     attempts = _engine._Attempts(database._source, durability)
     try:
         while True:
@@ -207,12 +217,24 @@ async def transact(database: "Database", body: Callable[[Transaction], Awaitable
             transaction = Transaction(database._owner, driver, attempts.begin())
             try:
                 result, needs_commit = await _run_body(body, transaction, attempts.body())
-            except Exception:  # pylint: disable=broad-except
+            except Exception as error:  # pylint: disable=broad-except
+                if attempts.is_tentative():
+                    try:
+                        if await _has_read_stale_data(driver, attempts, transaction):
+                            continue
+                    except errors.DatabaseError as failure:
+                        raise failure from error
+                    raise
                 with contextlib.suppress(errors.Closed):
                     if attempts.may_rerun() and await driver.call(attempts.fail):
                         continue
                 raise
-            if not needs_commit or not await driver.write(attempts.commit):
+            if needs_commit:
+                runs_again = await driver.write(attempts.commit)
+            else:
+                runs_again = (attempts.is_tentative()
+                              and await _has_read_stale_data(driver, attempts, transaction))
+            if not runs_again:
                 return result
     finally:
         attempts.end()

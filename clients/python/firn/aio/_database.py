@@ -22,6 +22,7 @@ if typing.TYPE_CHECKING:
     from _typeshed import SupportsKeysAndGetItem
 
     from firn._engine import _Compression, _Durability, _Path, _Time
+    from firn.reports import MirrorStatus
 
 _Arguments = typing.ParamSpec("_Arguments")
 _Key = typing.TypeVar("_Key", bound=Text)  # A Mapping is invariant in its keys.
@@ -81,6 +82,7 @@ class Database(Reader):
         super().__init__(owner, driver, _engine._Source(driver.native, blocking))
         self._blocking = blocking
         self._is_root = is_root
+        self._gets_from_mirror = self._source.has_mirror()
 
     def __repr__(self) -> str:
         return repr(self._blocking).replace("firn.", "firn.aio.", 1)
@@ -197,6 +199,7 @@ class Database(Reader):
         """Takes a `Snapshot` of the present state. Await this call, or use it in `async with`."""
         async def take() -> Snapshot:
             self._driver.check_usable()
+            self._source.warn_of_mirror()
             source = self._source.snapshot()
             await self._driver.call(source.open)
             return Snapshot(self._owner, self._driver, source)
@@ -207,6 +210,7 @@ class Database(Reader):
         `firn.Conflict` if data that it read has changed. To retry automatically, use `transact`."""
         async def begin() -> Transaction:
             self._driver.check_usable()
+            self._source.warn_of_mirror()
             source = self._source.transaction()
             await self._driver.call(source.open)
             return Transaction(self._owner, self._driver, source)
@@ -263,6 +267,12 @@ class Database(Reader):
         and `entries`."""
         return dict(await self._driver.call(self._source.estimate, lower, upper))
 
+    async def mirror_status(self) -> "MirrorStatus | None":
+        """Returns the state of the mirror, or `None` without one. It never waits. See
+        `firn.Database.mirror_status`."""
+        self._driver.check_usable()
+        return self._blocking.mirror_status()
+
     archive_status = _in_thread(_engine.Database.archive_status)
     backup = _in_thread(_engine.Database.backup)
     blob_files = _in_thread(_engine.Database.blob_files)
@@ -292,7 +302,9 @@ async def _open(directory: "_Path", archive: "_Path | None",
     except BaseException:
         driver.drop()
         raise
-    return Database(_Owner(driver), driver, blocking, is_root=True)
+    database = Database(_Owner(driver), driver, blocking, is_root=True)
+    database._source.warn_of_mirror()
+    return database
 
 
 def _with_parameters_of(_: Callable[_Arguments, object]

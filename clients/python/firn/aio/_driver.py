@@ -14,6 +14,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, ParamSpec
 
 from firn import _engine, errors
+from firn.aio._turn_budget import TurnBudget
 
 _Arguments = ParamSpec("_Arguments")
 
@@ -43,6 +44,7 @@ class Driver:
     def __init__(self, native: "_engine._Loop") -> None:
         self.native = native
         self._event_loop = asyncio.get_running_loop()
+        self.turn_budget = TurnBudget(self._event_loop)
         self._move_lock = threading.Lock()
         self._waiting: dict[int, asyncio.Future[Any]] = {}
         self._receivers: dict[int, Callable[[Any], None]] = {}
@@ -157,6 +159,7 @@ class Driver:
             self._closers.clear()
             running.add_reader(self.native.descriptor(), self._run_due)
             self._event_loop = running
+            self.turn_budget = TurnBudget(running)
 
     def _unwatch(self) -> None:
         if not self._event_loop.is_closed():

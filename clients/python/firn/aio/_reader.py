@@ -34,6 +34,7 @@ class Reader:
         self._owner = owner  # It keeps the database open.
         self._driver = driver
         self._source = source
+        self._gets_from_mirror = False
 
     def __bool__(self) -> bool:
         return True
@@ -51,9 +52,15 @@ class Reader:
         """Returns the value of `key`, or `default` if the key is missing.
 
         On a cluster, the gets that tasks start in the same turn of the event loop share a round
-        trip.
+        trip. A get that a mirror answers lets other tasks run only about once a millisecond.
         """
-        value = await self._driver.call(self._source.get, key)
+        value: bytes | None | bool = False
+        if self._gets_from_mirror:
+            self._driver.check_usable()
+            if self._driver.turn_budget.admits_call():
+                value = self._source.get_at_once(key)
+        if value is False:
+            value = await self._driver.call(self._source.get, key)
         return default if value is None else value
 
     async def multi_get(self, keys: Iterable[Text]) -> list[bytes | None]:
