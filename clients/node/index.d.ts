@@ -131,6 +131,10 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
    * nothing is written. If a cluster has lost the transaction's snapshot, `transact` runs `body` again,
    * whichever error `body` has thrown.
    *
+   * With a mirror, the first run of `body` may read stale data, unless `attempts` is 1. Then `transact` runs it
+   * again, whether it has returned or thrown. If the cluster cannot tell, `transact` rejects with that error, whose
+   * `cause` is the error of `body`.
+   *
    * In `body`, do not await a write or a backup outside the transaction. After four conflicts, `transact`
    * holds back other writes to the keys that it has read, and all writes that are queued behind those. After
    * eight conflicts, or in its last attempt, it holds back every write. It fails once it has used its
@@ -268,6 +272,13 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
   catchUp (options?: { timeout?: number | undefined }): Promise<void>
 
   readerStatus (): ReaderStatus
+
+  /**
+   * Returns the state of the mirror that a URL such as `firn://db1/prices?mirror=1s` asks for, or undefined without
+   * a mirror. It never waits for the cluster. If the mirror sends its reads to the cluster, the next read emits a
+   * process warning with the code FIRN_MIRROR_FALLBACK, once for each cause.
+   */
+  mirrorStatus (): MirrorStatus | undefined
 
   /**
    * Resolves once a restore from the archive has every write that was called before it.
@@ -666,6 +677,24 @@ export interface ReaderStatus {
   /** Reads see every write that was acknowledged at least this many milliseconds ago. */
   lag: number
   /** Why the reader does not follow the writer. */
+  error?: Error & { code: string }
+}
+
+export interface MirrorStatus {
+  /** Reads run in this process only while it is 'current'. A stopped mirror tries again by itself. */
+  state: 'copying' | 'current' | 'behind' | 'stopped'
+  /** The last write that the copy has. */
+  sequence: number
+  /** The copy has every write that was acknowledged at least this many milliseconds ago. */
+  lag: number
+  memoryBytes: number
+  /** A get, a `getMany` and a page of an iterator are one read each. */
+  localReads: number
+  /** Includes the reads outside the mirror. */
+  remoteReads: number
+  /** How often the mirror has copied all keys. */
+  copies: number
+  /** The last failure, unless the mirror is current. */
   error?: Error & { code: string }
 }
 

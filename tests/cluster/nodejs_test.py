@@ -37,6 +37,11 @@ async def test_calls_share_round_trips_and_never_block(grown: Grown) -> None:
         await asyncio.to_thread(run_tape, "calls.js", cluster)
 
 
+async def test_a_mirror_answers_in_the_process(grown: Grown) -> None:
+    async with grown(Cluster(durability="process"), 1) as cluster:
+        await asyncio.to_thread(run_tape, "mirror.js", cluster)
+
+
 async def test_the_suite_of_abstract_level_passes(grown: Grown) -> None:
     async with grown(Cluster(durability="process"), 3) as cluster:
         await asyncio.to_thread(run_tape, "abstract-level.js", cluster)

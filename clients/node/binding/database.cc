@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -87,6 +88,8 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
                         InstanceMethod<&Self::SetScrub>("setScrub"),
                         InstanceMethod<&Self::CatchUp>("catchUp"),
                         InstanceMethod<&Self::GetReaderStatus>("readerStatus"),
+                        InstanceMethod<&Self::GetMirrorStatus>("mirrorStatus"),
+                        InstanceMethod<&Self::WarnOfMirror>("warnOfMirror"),
                         InstanceMethod<&Self::SyncArchive>("syncArchive"),
                         InstanceMethod<&Self::GetArchiveStatus>("archiveStatus"),
                         InstanceMethod<&Self::GetScrubStatus>("scrubStatus")});
@@ -118,9 +121,11 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   Napi::Value Open(const Info& info) {  // location, options
     const auto self = std::make_shared<Napi::Reference<Napi::Value>>(Napi::Persistent(info.This()));
     const bool syncs = BytesOf(info[1].As<Napi::Object>().Get("durability")) == "disk";
+    const auto warnings = std::make_shared<MirrorWarnings>();
     return opening_->AddWithValue(
         Env(),
-        [open = OpenerOf(BytesOf(info[0]), info[1].As<Napi::Object>())]() -> Result<Opened> {
+        [open = OpenerOf(BytesOf(info[0]), info[1].As<Napi::Object>(),
+                         *warnings)]() -> Result<Opened> {
           Result<Opened> opened = open();
           if (!opened && opened.error().code == ErrorCode::kNotFound) {
             return Error{ErrorCode::kNotFound,
@@ -128,11 +133,13 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
           }
           return opened;
         },
-        [this, self, syncs](Napi::Env env, Opened& opened) {
+        [this, self, syncs, warnings](Napi::Env env, Opened& opened) {
           database_ = Share(std::move(opened.database), Classes::Of(env).dispatcher->loop());
           cluster_ = internal::DatabaseHandle::Of(*database_).remote();
           queues_ = std::make_shared<Queues>(
-              Queues{.is_remote = database_->is_remote(), .syncs_each_write = syncs});
+              Queues{.is_remote = database_->is_remote(),
+                     .syncs_each_write = syncs,
+                     .mirror_warnings = database_->GetMirrorStatus() ? warnings : nullptr});
           reader_ = std::move(opened.reader);
           return HeldKeyspace::New(env, database_, queues_);
         });
@@ -201,7 +208,10 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return queues_->AddWrite(Env(), {.run = std::move(drop)});
   }
 
-  Napi::Value Begin(const Info& info) { return HeldTransaction::New(info, database(), queues_); }
+  Napi::Value Begin(const Info& info) {
+    WarnOfMirror(info);
+    return HeldTransaction::New(info, database(), queues_);
+  }
 
   // Runs on the read queue, so that it does not wait behind writes that a hold delays.
   Napi::Value Settle(const Info& info) {  // write ID
@@ -301,6 +311,27 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     }
     return report;
   }
+
+  Napi::Value GetMirrorStatus(const Info& info) {
+    const std::optional<MirrorStatus> status = database()->GetMirrorStatus();
+    if (!status) {
+      return info.Env().Undefined();
+    }
+    const Napi::Object report = Napi::Object::New(info.Env());
+    report.Set("state", std::string(Name(status->state)));
+    report.Set("sequence", static_cast<double>(status->sequence));
+    report.Set("lag", std::chrono::duration<double, std::milli>(status->lag).count());
+    report.Set("memoryBytes", static_cast<double>(status->memory_bytes));
+    report.Set("localReads", static_cast<double>(status->local_reads));
+    report.Set("remoteReads", static_cast<double>(status->remote_reads));
+    report.Set("copies", static_cast<double>(status->copies));
+    if (status->error) {
+      report.Set("error", ErrorOf(info.Env(), *status->error).Value());
+    }
+    return report;
+  }
+
+  void WarnOfMirror(const Info& info) { queues_->WarnOfMirror(info.Env()); }
 
   Napi::Value SyncArchive(const Info& info) {  // timeout in milliseconds
     return AddWait([database = database(), remaining = StartTimeout(info[0])] {

@@ -15,6 +15,7 @@
 #include "changes.h"
 #include "classes.h"
 #include "db/database_handle.h"
+#include "mirror_get.h"
 #include "operation.h"
 #include "scan.h"
 #include "snapshot.h"
@@ -159,10 +160,18 @@ Napi::Value HeldKeyspace::Close(const Napi::CallbackInfo& /*info*/) {
   });
 }
 
+// If the mirror has the answer, it returns that instead of a promise (lib/pacing.js).
 template <typename Convert>
 Napi::Value HeldKeyspace::ReadKeys(const Napi::CallbackInfo& info, std::vector<std::string> keys,
                                    ReadMode mode, Convert convert) const {
+  queues_->WarnOfMirror(Env());
   const SharedSnapshot given = SnapshotOf(info[1]);
+  if (given == nullptr && queues_->has_mirror()) {
+    const std::vector<std::string_view> views(keys.begin(), keys.end());
+    if (async::Values values(keys.size()); GetFromMirror(*keyspace(), views, mode, values)) {
+      return convert(Env(), values);
+    }
+  }
   async::KeyRead read{keyspace(), std::move(keys), mode, info[2].ToBoolean()};
   if (queues_->is_remote) {
     return given ? queues_->steps->AddWithValue(Env(), given->MultiGet(std::move(read)), convert)
@@ -194,6 +203,7 @@ Napi::Value HeldKeyspace::Get(const Napi::CallbackInfo& info) {  // key, snapsho
 }
 
 Napi::Value HeldKeyspace::GetSync(const Napi::CallbackInfo& info) {  // As for Get.
+  queues_->WarnOfMirror(Env());
   const std::string key = BytesOf(info[0]);
   const auto got = keyspace()->GetPinned(
       key, {.snapshot = PointerTo(SnapshotOf(info[1])), .fill_cache = info[2].ToBoolean()});
@@ -272,6 +282,7 @@ Napi::Value HeldKeyspace::Compact(const Napi::CallbackInfo& info) {  // lower, u
 }
 
 Napi::Value HeldKeyspace::NewScan(const Napi::CallbackInfo& info) {  // options, snapshot
+  queues_->WarnOfMirror(Env());
   // Creating an iterator on a closed snapshot is allowed. abstract-level rejects its first read.
   if (const HeldSnapshot* const held = HeldSnapshot::Of(info[1]); held && !held->is_open()) {
     return Scan::NewClosed(Env());
@@ -286,6 +297,7 @@ Napi::Value HeldKeyspace::NewScan(const Napi::CallbackInfo& info) {  // options,
 }
 
 Napi::Value HeldKeyspace::NewSnapshot(const Napi::CallbackInfo& /*info*/) {
+  queues_->WarnOfMirror(Env());
   return HeldSnapshot::New(Env(), *keyspace(), *queues_);
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "archive.h"
+#include "db/directory/location.h"
 #include "firn/open_options.h"
 #include "options.h"
 #include "values.h"
@@ -43,8 +44,12 @@ Result<void> CheckExistence(const Database& database, const std::string& name, b
 
 }  // namespace
 
-std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given) {
-  const OpenOptions options = OpenOptionsOf(given);
+std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given,
+                                         MirrorWarnings& mirror_warnings) {
+  OpenOptions options = OpenOptionsOf(given);
+  if (IsClusterUrl(location)) {
+    options.options().callbacks.event = mirror_warnings.Listener();
+  }
   const bool is_reader = given.Get("reader").ToBoolean();
   const std::shared_ptr<ObjectStore> store = TakeStore(given.Get("archive"));
   if (store == nullptr) {

@@ -12,6 +12,7 @@
 
 #include "firn/database.h"
 #include "firn/reader.h"
+#include "mirror_warnings.h"
 
 namespace firn::node {
 
@@ -22,7 +23,8 @@ struct Opened {
 
 // Returns a function that opens the database on any thread. The option `archive` is a handle from
 // `openStore`.
-std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given);
+std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given,
+                                         MirrorWarnings& mirror_warnings);
 
 // Likewise for a keyspace of an open database. Throws if an option cannot hold its value.
 std::function<Result<Database>(const Database&)> KeyspaceOpenerOf(const std::string& name,

@@ -17,9 +17,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "db/async/source.h"
+#include "mirror_warnings.h"
 #include "work_queue.h"
 
 namespace firn::node {
@@ -40,9 +42,22 @@ struct Queues {
   std::array<WorkQueue*, 5> all_reads() const {
     return {reads.get(), gets.get(), opens.get(), steps.get(), holders_reads.get()};
   }
+  bool has_mirror() const { return mirror_warnings != nullptr; }
+  // Call it before a read uses any object, because the program may have replaced emitWarning.
+  void WarnOfMirror(Napi::Env env) const {
+    while (const auto text = has_mirror() ? mirror_warnings->TakeNewest() : std::nullopt) {
+      const auto process = env.Global().Get("process").As<Napi::Object>();
+      const Napi::Object options = Napi::Object::New(env);
+      options.Set("code", "FIRN_MIRROR_FALLBACK");
+      process.Get("emitWarning")
+          .As<Napi::Function>()
+          .Call(process, {Napi::String::New(env, *text), options});
+    }
+  }
 
   bool is_remote = false;
   bool syncs_each_write = false;
+  std::shared_ptr<MirrorWarnings> mirror_warnings{};  // Null without a mirror.
   // The package has promised that concurrent gets share a call, whatever the server's release.
   std::shared_ptr<async::Source> latest = async::LatestState(async::Gets::kMerged);
 

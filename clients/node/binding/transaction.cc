@@ -16,6 +16,8 @@
 namespace firn::node {
 namespace {
 
+Error BodyFailure() { return {ErrorCode::kInvalidArgument, "the body has failed"}; }
+
 SharedAttempts NewAttempts(const async::Loop& loop, const async::Handle& database) {
   auto attempts = std::make_shared<Attempts>(Attempts{database});
   if (database->is_remote()) {
@@ -32,7 +34,8 @@ Task<void> AwaitVerdict(Task<async::Attempts::Verdict> end, SharedAttempts attem
   if (verdict.runs_again) {
     *rerun = std::move(attempts);
   }
-  co_return verdict.outcome;
+  co_return !verdict.outcome && verdict.outcome.error() == BodyFailure() ? Result<void>()
+                                                                         : verdict.outcome;
 }
 
 Result<void> CommitLocally(Transaction transaction, const WriteOptions& options,
@@ -85,12 +88,18 @@ Napi::Object HeldTransaction::New(const Napi::CallbackInfo& info, const async::H
     held.attempts_ = std::exchange(*Unwrap(info[1].As<Napi::Object>())->rerun_, {});
   }
   // The database may have been opened again since the previous attempt.
-  if (info[0].ToBoolean() && (!held.attempts_ || held.attempts_->database != database)) {
+  const bool is_first = !held.attempts_ || held.attempts_->database != database;
+  if (info[0].ToBoolean() && is_first) {
     held.attempts_ = NewAttempts(*classes.dispatcher->loop(), database);
   }
   if (held.attempts_ == nullptr) {
     held.source_ = std::make_shared<async::TransactionSource>(*database);
   } else if (queues->is_remote) {
+    if (info[2].ToBoolean()) {
+      held.attempts_->remote->AvoidTentativeReads();
+    } else {
+      held.is_tentative_ = is_first && queues->has_mirror();
+    }
     held.source_ = held.attempts_->remote->Begin();
     held.holds_keys_ = held.attempts_->remote->body()->remote_hold != nullptr;
   } else {
@@ -195,6 +204,12 @@ Task<void> HeldTransaction::End(Result<void> body, const WriteOptions& options) 
               : source->End<void>([](Transaction&) { return ReadyTask<void>({}); });
 }
 
+// A validation is a read, which a close cancels if the cluster is silent.
+Napi::Value HeldTransaction::AddEndWithoutWrites(Work end) {
+  return is_tentative_ && has_reads_ ? reads_->Add(Env(), std::move(end))
+                                     : queue_->Add(Env(), std::move(end), {PendingReads()});
+}
+
 // A transaction that has read nothing cannot conflict, so it is combined with other writes. Other
 // commits of a directory block, so that neighbours in the write queue can share a thread.
 Work HeldTransaction::NewCommit(bool sync) {
@@ -227,7 +242,7 @@ Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync, 
   Work commit = NewCommit(sync);
   WorkQueue* const reads = queues_->is_remote ? PendingReads() : queue_.get();
   if (!has_writes_) {
-    return queue_->Add(Env(), std::move(commit), {PendingReads()});
+    return AddEndWithoutWrites(std::move(commit));
   }
   Napi::Value committed;
   if (info[1].ToBoolean() || (has_reads_ && holds_keys_)) {
@@ -248,14 +263,14 @@ Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync, 
   return committed;
 }
 
-// Settles once the pending reads have finished and the snapshot is released.
+// Settles once the pending reads have finished and the snapshot is released. It rejects if reads
+// from a mirror are stale, or cannot be validated.
 Napi::Value HeldTransaction::Discard(const Napi::CallbackInfo& /*info*/) {
   if (source_ == nullptr) {
     return queue_->Add(Env(), {.task = ReadyTask<void>({})});
   }
   unapplied_.clear();
-  const Error failure{ErrorCode::kInvalidArgument, "the body has failed"};
-  return queue_->Add(Env(), {.task = End(failure, {}), .may_end_at_once = true}, {PendingReads()});
+  return AddEndWithoutWrites({.task = End(BodyFailure(), {}), .may_end_at_once = true});
 }
 
 // Call it once the commit or the discard has settled. Returns undefined unless the body must run

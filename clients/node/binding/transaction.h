@@ -29,7 +29,8 @@ using SharedAttempts = std::shared_ptr<Attempts>;
 class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
  public:
   static Napi::Function Define(Napi::Env env);
-  // The arguments are whether it is an attempt of `transact`, and the previous attempt, if any.
+  // The arguments are whether it is an attempt of `transact`, the previous attempt, if any, and
+  // whether it is the last attempt.
   static Napi::Object New(const Napi::CallbackInfo& info, const async::Handle& database,
                           std::shared_ptr<const Queues> queues);
   explicit HeldTransaction(const Napi::CallbackInfo& info)
@@ -45,6 +46,7 @@ class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
   // The queue that an end must follow, or null.
   WorkQueue* PendingReads() const;
   Task<void> End(Result<void> body, const WriteOptions& options);
+  Napi::Value AddEndWithoutWrites(Work end);
   Work NewCommit(bool sync);
 
   Napi::Value AwaitStart(const Napi::CallbackInfo& info);
@@ -60,7 +62,8 @@ class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
   SharedAttempts attempts_;  // Null once ended, and for an explicit transaction.
   std::shared_ptr<async::TransactionSource> source_;  // Null once ended.
   std::vector<Operation> unapplied_;
-  bool holds_keys_ = false;  // On a cluster.
+  bool holds_keys_ = false;    // On a cluster.
+  bool is_tentative_ = false;  // It may read stale data from a mirror.
   bool has_reads_ = false;
   bool has_scans_ = false;
   bool has_writes_ = false;

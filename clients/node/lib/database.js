@@ -8,7 +8,7 @@ const path = require('path')
 const ModuleError = require('module-error')
 const { copyShallow } = require('./copies')
 const {
-  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
+  kAfterWrites, kDatabase, kHasMirror, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
   checkOpen, whenOpen, invalidArgument
 } = require('./internal')
 const { keyspaceTag, rangeOfBounds } = require('./key-set')
@@ -85,6 +85,8 @@ class FirnLevel extends BaseKeyspace {
       await this.#deleteScratch()
       throw error
     }
+    this[kHasMirror] = this[kNativeDatabase].mirrorStatus() !== undefined
+    this[kNativeDatabase].warnOfMirror()
   }
 
   async #checkLocation ({ at, archive, reader, inMemory }, mayCreate) {
@@ -226,6 +228,10 @@ class FirnLevel extends BaseKeyspace {
 
   readerStatus () {
     return this.#native.readerStatus()
+  }
+
+  mirrorStatus () {
+    return this.#native.mirrorStatus()
   }
 
   // Resolves once a restore from the archive has every write that was called before it.

@@ -7,6 +7,7 @@
 const ModuleError = require('module-error')
 
 const kDatabase = Symbol('database') // The FirnLevel that an object belongs to.
+const kHasMirror = Symbol('hasMirror')
 const kNative = Symbol('native') // The native keyspace or snapshot.
 const kNativeDatabase = Symbol('nativeDatabase')
 const kOptionChecker = Symbol('optionChecker')
@@ -46,6 +47,7 @@ function invalidArgument (message) {
 
 module.exports = {
   kDatabase,
+  kHasMirror,
   kNative,
   kNativeDatabase,
   kOptionChecker,

@@ -3,6 +3,7 @@
 
 const { AbstractIterator } = require('abstract-level')
 const { TRANSACTION } = require('./internal')
+const { paced } = require('./pacing')
 
 const BATCH_SIZE_MAX = 1024
 const FETCH_SIZE_MAX = 2 ** 32 - 1 // The native scan counts in 32 bits.
@@ -69,7 +70,7 @@ class FirnIterator extends AbstractIterator {
   async #fetch (size) {
     if (this.#failure) throw this.#failure
     try {
-      this.#fetched = await this.#scan.next(Math.min(size, FETCH_SIZE_MAX))
+      this.#fetched = await paced(this.db, this.#scan.next(Math.min(size, FETCH_SIZE_MAX)))
     } catch (error) {
       this.#failure = error
       throw error

@@ -17,6 +17,7 @@ const { PLACES } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
 const { recordOriginals } = require('./overrides')
 const { FirnSnapshot, snapshotOf } = require('./snapshot')
+const { paced } = require('./pacing')
 const { transact } = require('./transact')
 const { Transaction, kState } = require('./transaction')
 
@@ -78,8 +79,8 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
 
   async _get (key, options) {
     const transaction = this.#check(options, PLACES.read)
-    if (!transaction) return this.#read('get', key, options)
-    return (await transaction.native.getMany(this[kNative], [key], isText(options)))[0]
+    if (!transaction) return paced(this, this.#read('get', key, options))
+    return (await paced(this, transaction.native.getMany(this[kNative], [key], isText(options))))[0]
   }
 
   _getSync (key, options) {
@@ -89,8 +90,8 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
 
   async _getMany (keys, options) {
     const transaction = this.#check(options, PLACES.read)
-    if (!transaction) return this.#read('getMany', keys, options)
-    return transaction.native.getMany(this[kNative], keys, isText(options))
+    if (!transaction) return paced(this, this.#read('getMany', keys, options))
+    return paced(this, transaction.native.getMany(this[kNative], keys, isText(options)))
   }
 
   async _has (key, options) {
@@ -99,8 +100,8 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
 
   async _hasMany (keys, options) {
     const transaction = this.#check(options, PLACES.read)
-    if (!transaction) return this.#read('hasMany', keys, options)
-    return transaction.native.hasMany(this[kNative], keys)
+    if (!transaction) return paced(this, this.#read('hasMany', keys, options))
+    return paced(this, transaction.native.hasMany(this[kNative], keys))
   }
 
   async _put (key, value, options) {

@@ -91,10 +91,10 @@ async function runAttempts (keyspace, body, sync, attempts) {
   const holds = database[kNativeDatabase].isRemote() ? undefined : new Holds(database[kWriteGate])
   for (let attempt = 1, timeouts = 0, previous, hold; ; attempt++) {
     const { isCommitted, value, error, isConflict, state } =
-      await attemptOnce(keyspace, body, { sync, previous, hold, holds }).finally(() => hold?.release())
+      await attemptOnce(keyspace, body, { sync, previous, hold, holds, isLast: attempt === attempts }).finally(() => hold?.release())
     if (isCommitted) return value
     const plan = state.native.rerun()
-    if (plan === undefined) throw error
+    if (plan === undefined) throw state.discardFailure ? Object.assign(state.discardFailure, { cause: error }) : error
     if (hold?.hasTimedOut) timeouts++
     if (attempt === attempts || timeouts === HOLD_TIMEOUTS_MAX) throw isConflict ? keptConflicting(attempt, error) : error
     previous = state

@@ -20,6 +20,7 @@ class TransactionState {
   deletedKeys = new Set()
   hasCleared = false
   isUsed = false // Whether a read or a write has been called.
+  discardFailure // Why the reads from a mirror are not known to be current.
   #sync = false // Whether a write has asked for a sync.
   #database
   #hold
@@ -33,12 +34,12 @@ class TransactionState {
   #ending // Set once the native transaction is committed or discarded. Never rejects.
 
   // `attempt` is set for `transact`. It may have the WriteHold under which the transaction runs, and
-  // the state of the previous attempt.
+  // the state of the previous attempt. The last attempt must not read stale data from a mirror.
   constructor (keyspace, attempt) {
     this.#database = keyspace[kDatabase]
     this.#hold = attempt?.hold
     checkOpen(this.#database)
-    this.native = this.#database[kNativeDatabase].begin(attempt !== undefined, attempt?.previous?.native)
+    this.native = this.#database[kNativeDatabase].begin(attempt !== undefined, attempt?.previous?.native, attempt?.isLast)
     this.#database.attachResource(this)
   }
 
@@ -124,7 +125,7 @@ class TransactionState {
   // waits for the database.
   close () {
     this.#isOpen = false
-    if (!this.#ending) this.#end(this.native.discard())
+    if (!this.#ending) this.#end(this.native.discard().catch((error) => { this.discardFailure = error }))
     return this.#ending
   }
 

@@ -18,6 +18,7 @@ export async function use (): Promise<void> {
   const bytes: Buffer | undefined = await new Level<string, Buffer>('third', { valueEncoding: 'buffer' }).get('a')
   const reader = new FirnLevel('folder', { reader: true, pollInterval: 100 })
   await reader.catchUp({ timeout: 1000 })
+  console.log(reader.mirrorStatus()?.state === 'current', reader.mirrorStatus()?.localReads.toFixed())
   console.log(reader.readerStatus().lag + 1, reader.readerStatus().error?.code.length)
   const archived = new FirnLevel('folder', { archive: 's3://bucket/app', localBytesMax: 1 << 30 })
   await archived.syncArchive()
