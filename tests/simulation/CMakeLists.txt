@@ -19,8 +19,10 @@ add_library(firn_simulation STATIC administrator.cc archives.cc call_network.cc 
   identity_trials.cc server_process.cc simulation.cc site.cc users.cc workload.cc world.cc
   change_follower.cc clock_monitor.cc clock_trials.cc database_clients.cc database_context.cc
   session_sender.cc snapshot_reader.cc transaction_client.cc transaction_export.cc
-  transaction_history.cc leader_leases.cc balancer.cc wide_committer.cc)
+  transaction_history.cc leader_leases.cc balancer.cc wide_committer.cc
+  mirror_client.cc mirror_history.cc mirror_trials.cc mirror_user.cc simulated_connection.cc
+  simulated_feed.cc simulated_read.cc view_responses.cc)
 target_link_libraries(firn_simulation
-  PRIVATE firn_build_flags firn_replica_restore
+  PRIVATE firn_build_flags firn_db firn_db_remote firn_replica_restore
   PUBLIC firn_history firn_membership firn_replica firn_env_testing firn_stores_testing GTest::gtest
     firn_relay)

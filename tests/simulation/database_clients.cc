@@ -10,7 +10,7 @@
 
 namespace firn::simulation {
 
-DatabaseClients::DatabaseClients(DatabaseContext context, std::uint64_t seed)
+DatabaseClients::DatabaseClients(DatabaseContext context, std::uint64_t seed, bool has_mirror)
     : context_(std::move(context)), balancer_(context_.cluster, ~seed) {
   constexpr int kClients = 4;
   context_.balancer = &balancer_;
@@ -22,6 +22,9 @@ DatabaseClients::DatabaseClients(DatabaseContext context, std::uint64_t seed)
   followers_.emplace_back(context_, random.Next(), std::nullopt);
   followers_.emplace_back(context_, random.Next(),
                           Span::Range(kDefaultKeyspace, kTransactionKeys[1], kTransactionKeys[4]));
+  if (has_mirror) {
+    mirror_ = std::make_unique<MirrorClient>(context_, mirror_history_, random.Next());
+  }
 }
 
 void DatabaseClients::Step(bool is_ending) {
@@ -36,6 +39,9 @@ void DatabaseClients::Step(bool is_ending) {
   for (ChangeFollower& follower : followers_) {
     follower.Step();
   }
+  if (mirror_ != nullptr) {
+    mirror_->Step(is_ending);
+  }
 }
 
 void DatabaseClients::Disconnect(const TestReplica& node) {
@@ -43,10 +49,14 @@ void DatabaseClients::Disconnect(const TestReplica& node) {
   for (TransactionClient& client : clients_) {
     client.Disconnect(node);
   }
+  if (mirror_ != nullptr) {
+    mirror_->Disconnect(node);
+  }
 }
 
 bool DatabaseClients::is_idle() const {
-  return std::ranges::all_of(clients_, &TransactionClient::is_idle);
+  return std::ranges::all_of(clients_, &TransactionClient::is_idle) &&
+         (mirror_ == nullptr || mirror_->is_idle());
 }
 
 void DatabaseClients::CompareCopies(const std::vector<TestReplica*>& members) {
@@ -78,9 +88,12 @@ void DatabaseClients::CheckHistory(TestReplica& node) {
     last.reads.push_back(ReadSpan(view, {.keyspace = number, .is_range = true}).value());
   }
   context_.history.records.push_back(std::move(last));
-  if (const std::string wrong = CheckTransactions(context_.history); !wrong.empty()) {
+  const std::string wrong = mirror_ != nullptr ? CheckWithMirrors(context_.history, mirror_history_)
+                                               : CheckTransactions(context_.history);
+  if (!wrong.empty()) {
     context_.violation(wrong);
   }
+  AddStrictReads(mirror_history_, context_.history);
 }
 
 }  // namespace firn::simulation

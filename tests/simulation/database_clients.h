@@ -1,22 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-// The users of DatabaseService's features: clients of transactions, and followers of changes. They
-// raise the cluster level first.
+// The users of DatabaseService's features: clients of transactions, followers of changes, and
+// perhaps a client with a mirror. They raise the cluster level first.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <vector>
 
 #include "simulation/balancer.h"
 #include "simulation/change_follower.h"
 #include "simulation/database_context.h"
+#include "simulation/mirror_client.h"
+#include "simulation/mirror_history.h"
 #include "simulation/transaction_client.h"
 
 namespace firn::simulation {
 
 class DatabaseClients {
  public:
-  DatabaseClients(DatabaseContext context, std::uint64_t seed);
+  DatabaseClients(DatabaseContext context, std::uint64_t seed, bool has_mirror);
 
   // With `is_ending`, starts no new work.
   void Step(bool is_ending);
@@ -29,12 +32,15 @@ class DatabaseClients {
   void CheckHistory(TestReplica& node);
 
   DatabaseContext& context() { return context_; }
+  MirrorClient* mirror() { return mirror_.get(); }  // May be null.
 
  private:
   DatabaseContext context_;
   Balancer balancer_;
   std::deque<TransactionClient> clients_;
   std::deque<ChangeFollower> followers_;
+  MirrorHistory mirror_history_;
+  std::unique_ptr<MirrorClient> mirror_;
 };
 
 }  // namespace firn::simulation

@@ -9,6 +9,7 @@
 #include "simulation/identity_trials.h"
 #include "simulation/leader_leases.h"
 #include "simulation/liveness.h"
+#include "simulation/mirror_trials.h"
 #include "simulation/random_faults.h"
 #include "simulation/restore_trial.h"
 #include "simulation/scenarios.h"
@@ -79,7 +80,9 @@ SimulationReport ReportOf(World& world) {
   report.counts["scans"] = seen.scans;
   report.counts.insert(world.machines.counts().begin(), world.machines.counts().end());
   if (DatabaseClients* database = world.workload.database()) {
-    report.counts.merge(database->context().counts);
+    for (const auto& [event, count] : database->context().counts) {
+      report.counts[event] += count;
+    }
   }
   report.counts["cold reads"] = world.archives.cold_reads();
   report.counts["membership changes"] = world.quorums.changes();
@@ -131,8 +134,12 @@ SimulationReport Simulate(const SimulationSetup& setup) {
   if (database != nullptr && clock_trial == 1 && !world.has_archives) {
     run(EndureWrongMajorityOfClocks);
   }
+  run(CheckMirrorAtRest);
   run(CheckRestores);
   RunIdentityTrial(Mix64(setup.seed, 2), world.report);
+  if (Mix64(setup.seed, 7) % 4 == 0) {
+    RunMirrorRestoreTrial(Mix64(setup.seed, 8), world.report);
+  }
   return ReportOf(world);
 }
 

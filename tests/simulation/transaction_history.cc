@@ -11,28 +11,6 @@
 namespace firn::simulation {
 namespace {
 
-struct TimeBounds {
-  UnixTime earliest{0};
-  UnixTime latest{0};
-};
-
-// The default is an absent key.
-struct PossibleRow {
-  // Each narrows the expiry, and returns false if the assumption cannot hold.
-  bool AssumeLive(const TimeBounds& time) {
-    return Narrow({time.earliest + UnixTime{1}, kNoExpiry});
-  }
-  bool AssumeGone(const TimeBounds& time) { return Narrow({UnixTime{0}, time.latest}); }
-  bool Narrow(const TimeBounds& bounds) {
-    expires = {std::max(expires.earliest, bounds.earliest),
-               std::min(expires.latest, bounds.latest)};
-    return expires.earliest <= expires.latest;
-  }
-
-  std::string value{};
-  TimeBounds expires{};
-};
-
 TimeBounds ExpiryBoundsOf(const Mutation& mutation, const TransactionRecord& commit) {
   switch (mutation.expiry) {
     case Mutation::Expiry::kAt: return {mutation.time, mutation.time};
@@ -75,6 +53,8 @@ class SerialModel {
     }
     return record.kind == kCommit ? ReplayCommit(record) : "";
   }
+
+  const PossibleRows& rows() const { return rows_; }
 
  private:
   std::string ReplaySnapshot(const TransactionRecord& snapshot) {
@@ -143,7 +123,7 @@ class SerialModel {
         if (!SpanContains(read.span, key)) {
           continue;
         }
-        std::vector<PossibleRow> left = VersionsThatExplain(read, key, time);
+        std::vector<PossibleRow> left = VersionsThatExplain(read, key, versions, time);
         if (left.empty()) {
           return DescribeMismatch(read, key, record.start);
         }
@@ -151,21 +131,6 @@ class SerialModel {
       }
     }
     return "";
-  }
-
-  std::vector<PossibleRow> VersionsThatExplain(const SeenSpan& read, const RowKey& key,
-                                               const TimeBounds& time) const {
-    const auto seen = read.rows.find(key);
-    std::vector<PossibleRow> left;
-    for (PossibleRow row : rows_.at(key)) {
-      if (seen == read.rows.end()
-              ? row.AssumeGone(time)
-              : (!read.has_values || row.value == seen->second.value) && row.AssumeLive(time) &&
-                    row.Narrow({seen->second.expires, seen->second.expires})) {
-        left.push_back(std::move(row));
-      }
-    }
-    return left;
   }
 
   std::string DescribeMismatch(const SeenSpan& read, const RowKey& key, UnixTime start) const {
@@ -181,7 +146,7 @@ class SerialModel {
     return text;
   }
 
-  std::map<RowKey, std::vector<PossibleRow>> rows_;
+  PossibleRows rows_;
   KeyspaceNames keyspaces_;
   std::uint32_t last_keyspace_ = 0;
   UnixTime time_{0};  // The log has reached it.
@@ -210,7 +175,25 @@ std::string ValueAfter(const Mutation& mutation, const std::string& before) {
   }
 }
 
-std::string CheckTransactions(const TransactionHistory& history) {
+std::vector<PossibleRow> VersionsThatExplain(const SeenSpan& read, const RowKey& key,
+                                             const std::vector<PossibleRow>& versions,
+                                             const TimeBounds& time) {
+  const auto seen = read.rows.find(key);
+  std::vector<PossibleRow> left;
+  for (PossibleRow row : versions) {
+    if (seen == read.rows.end()
+            ? row.AssumeGone(time)
+            : (!read.has_values || row.value == seen->second.value) && row.AssumeLive(time) &&
+                  (!read.has_expiries ||
+                   row.Narrow({seen->second.expires, seen->second.expires}))) {
+      left.push_back(std::move(row));
+    }
+  }
+  return left;
+}
+
+std::string CheckTransactions(const TransactionHistory& history,
+                              const ReplayObserver& on_replayed) {
   std::vector<const TransactionRecord*> order;
   order.reserve(history.records.size());
   for (const TransactionRecord& record : history.records) {
@@ -228,6 +211,9 @@ std::string CheckTransactions(const TransactionHistory& history) {
     }
     if (!wrong.empty()) {
       return wrong + "\n  at revision " + std::to_string(record->revision);
+    }
+    if (on_replayed) {
+      on_replayed(*record, model.rows());
     }
     if (record->kind != TransactionRecord::Kind::kStaleSnapshot &&
         (latest == nullptr || record->start > latest->start)) {

@@ -3,8 +3,10 @@
 // the revisions, which must agree with real time.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -40,6 +42,7 @@ std::string ValueAfter(const Mutation& mutation, const std::string& before);
 struct SeenSpan {
   Span span{};
   bool has_values = true;
+  bool has_expiries = true;
   SeenRows rows{};
 };
 
@@ -74,8 +77,39 @@ struct TransactionHistory {
   std::set<std::string> texts;
 };
 
+struct TimeBounds {
+  UnixTime earliest{0};
+  UnixTime latest{0};
+};
+
+// The default is an absent key.
+struct PossibleRow {
+  // Each narrows the expiry, and returns false if the assumption cannot hold.
+  bool AssumeLive(const TimeBounds& time) {
+    return Narrow({time.earliest + UnixTime{1}, kNoExpiry});
+  }
+  bool AssumeGone(const TimeBounds& time) { return Narrow({UnixTime{0}, time.latest}); }
+  bool Narrow(const TimeBounds& bounds) {
+    expires = {std::max(expires.earliest, bounds.earliest),
+               std::min(expires.latest, bounds.latest)};
+    return expires.earliest <= expires.latest;
+  }
+
+  std::string value{};
+  TimeBounds expires{};
+};
+using PossibleRows = std::map<RowKey, std::vector<PossibleRow>>;
+
+// Returns the versions of a key in the read's span that the read may have met, narrowed by it.
+std::vector<PossibleRow> VersionsThatExplain(const SeenSpan& read, const RowKey& key,
+                                             const std::vector<PossibleRow>& versions,
+                                             const TimeBounds& time);
+
+// Gets the records in their serial order, each with the model's rows after it.
+using ReplayObserver = std::function<void(const TransactionRecord&, const PossibleRows&)>;
 // Returns the first violation, or an empty text.
-std::string CheckTransactions(const TransactionHistory& history);
+std::string CheckTransactions(const TransactionHistory& history,
+                              const ReplayObserver& on_replayed = {});
 // Returns the history in the format of tests/serializability, which has no revisions.
 std::string ExportTransactions(const TransactionHistory& history);
 

@@ -27,7 +27,8 @@ Workload::Workload(TestCluster& cluster, const ClockMonitor& clocks, const Workl
   }
   if (setup.has_transactions) {
     database_ = std::make_unique<DatabaseClients>(
-        DatabaseContext{cluster, clocks, setup.violation, seen_.on_acknowledged}, random.Next());
+        DatabaseContext{cluster, clocks, setup.violation, seen_.on_acknowledged}, random.Next(),
+        setup.has_mirror);
     if (random.OneIn(8)) {  // Each commit takes about as long as the rest of a run.
       wide_committer_ = std::make_unique<WideCommitter>(database_->context(), random.Next());
     }

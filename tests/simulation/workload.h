@@ -21,6 +21,7 @@ struct WorkloadSetup {
   std::size_t value_bytes = 0;
   bool has_users = false;
   bool has_transactions = false;
+  bool has_mirror = false;  // Only with transactions.
   std::function<void(const std::string&)> violation;
   // A client has seen the effect of an entry. `how` is a participle: "acknowledged".
   std::function<void(LogIndex, const std::string& how)> on_revealed;
