@@ -67,9 +67,11 @@ class MirrorRestoreTrial {
     for (int i = 0; i < 2; ++i) {
       clients_.emplace_back(old_.context, history_, random_.Next());
     }
-    Steps(100);
+    const std::uint64_t percent = random_.Below(70);
+    StepsWithEntries(100, percent);
     TransactionRecord restore = CopyRows();
-    Steps(100);
+    StepsWithEntries(80, percent);
+    Steps(20);
     while (std::ranges::any_of(
         clients_, [](MirrorClient& each) { return each.connection().has_commits(); })) {
       Step();
@@ -106,7 +108,25 @@ class MirrorRestoreTrial {
     }
   }
 
-  // Returns the restore as a commit of the history. Each copy of that commit raises the revision.
+  void Submit(const CommitCommand& commit) {
+    const Command command{.kind = Command::Kind::kCommit,
+                          .operations = new_.context.history.Intern(Encode(commit))};
+    new_.node().replica().Submit(command, true, [](const CommandReply&) {});
+  }
+
+  // Each entry of the second cluster raises its revision.
+  void StepsWithEntries(int count, std::uint64_t percent) {
+    const CommitCommand commit{.mutations = {{.kind = Mutation::Kind::kDelete,
+                                              .span = Span::Key(kDefaultKeyspace, "absent")}}};
+    for (; count > 0; --count) {
+      if (random_.Below(100) < percent) {
+        Submit(commit);
+      }
+      Step();
+    }
+  }
+
+  // Returns the restore as a commit of the history.
   TransactionRecord CopyRows() {
     TransactionHistory& texts = new_.context.history;
     const Span all{.is_range = true};
@@ -116,12 +136,7 @@ class MirrorRestoreTrial {
       commit.mutations.push_back({.span = Span::Key(kDefaultKeyspace, texts.Intern(key.second)),
                                   .value = texts.Intern(row.value)});
     }
-    const Command command{.kind = Command::Kind::kCommit,
-                          .operations = texts.Intern(Encode(commit))};
-    const std::uint64_t entries = old_.node().inspect().applied().value;
-    for (std::uint64_t copies = 1 + random_.Below(4 * entries); copies > 0; --copies) {
-      new_.node().replica().Submit(command, true, [](const CommandReply&) {});
-    }
+    Submit(commit);
     return {.mutations = commit.mutations};
   }
 

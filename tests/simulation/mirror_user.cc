@@ -268,9 +268,10 @@ Task<void> MirrorUser::RecordCommit(Task<void> commit, std::vector<Mutation> mut
   co_return committed;
 }
 
-// Most spans lie within the keys of a partial mirror.
+// Most spans lie within the keys of a partial mirror. All of a reader do, so that it continues
+// while the cluster is unavailable.
 Span MirrorUser::DrawSpan(bool is_range) {
-  const bool is_inner = !random_.OneIn(4);
+  const bool is_inner = role_ == Role::kReader || !random_.OneIn(3);
   const std::size_t first =
       is_inner ? 1 + random_.Below(4) : random_.Below(kTransactionKeys.size());
   const std::size_t end = first + 1 + random_.Below(is_inner ? 5 - first : 6);

@@ -53,6 +53,21 @@ void ExpectCasesOfTransactions(std::map<std::string, std::uint64_t>& sums, std::
   }
 }
 
+void ExpectCasesOfMirrors(std::map<std::string, std::uint64_t>& sums, std::uint64_t runs) {
+  for (const char* event :
+       {"local reads", "local reads, after a restore", "reads behind the lag",
+        "reads checked for late expiry", "responses that lack changes", "moves of the feed"}) {
+    EXPECT_GE(sums[std::string("mirrors: ") + event], runs) << event;
+  }
+  for (const char* event :
+       {"local reads of snapshots", "transactions without a snapshot", "moves to a snapshot",
+        "reruns with writes", "reruns without writes", "copies made again",
+        "pushes that end inside a commit", "unknown outcomes", "compared at rest",
+        "restores to a lower revision", "restores to a higher revision"}) {
+    EXPECT_GE(sums[std::string("mirrors: ") + event], runs / 30) << event;
+  }
+}
+
 void RunSeeds(const Seeds& seeds) {
   std::map<std::string, std::uint64_t> sums;
   const char* const folder = std::getenv("FIRN_SIMULATION_HISTORIES");
@@ -85,6 +100,7 @@ void RunSeeds(const Seeds& seeds) {
     return;  // Too few for averages.
   }
   ExpectCasesOfTransactions(sums, runs);
+  ExpectCasesOfMirrors(sums, runs);
   EXPECT_GE(sums["reads under a leader lease"], 5 * runs);
   EXPECT_GE(sums["log writes torn by a power loss"], runs / 5);
   EXPECT_GE(sums["liveness trials"], runs * 3 / 2);
