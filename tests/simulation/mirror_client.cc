@@ -125,7 +125,9 @@ void MirrorClient::CompareCopy(TestReplica& node) const {
       .LatestState()
       ->rows->Scan({}, /*is_reverse=*/false, ReadMode::kValues, add)
       .value();
-  ++context().counts["mirrors: compared at rest"];
+  ++context().counts[view.ReadDatabase().value().keeps_changes()
+                         ? "mirrors: compared with kept changes"
+                         : "mirrors: compared with recent changes"];
   if (copied != stored) {
     context().violation("a mirror at rest differs from the store");
   }

@@ -61,27 +61,35 @@ class MirrorRestoreTrial {
       : random_(seed), report_(report) {}
 
   void Run() {
-    while (old_.context.DrawNode(random_) == nullptr || new_.context.DrawNode(random_) == nullptr) {
-      Step();
+    if (!Await("the cluster level", [this] {
+          return old_.context.DrawNode(random_) != nullptr &&
+                 new_.context.DrawNode(random_) != nullptr;
+        })) {
+      return;
     }
     for (int i = 0; i < 2; ++i) {
       clients_.emplace_back(old_.context, history_, random_.Next());
     }
-    const std::uint64_t percent = random_.Below(70);
+    const std::uint64_t percent = random_.Below(50);
     StepsWithEntries(100, percent);
     TransactionRecord restore = CopyRows();
     StepsWithEntries(80, percent);
     Steps(20);
-    while (std::ranges::any_of(
-        clients_, [](MirrorClient& each) { return each.connection().has_commits(); })) {
-      Step();
+    const auto has_commits = [](MirrorClient& each) { return each.connection().has_commits(); };
+    if (!Await("the commits", [&] { return std::ranges::none_of(clients_, has_commits); })) {
+      return;
     }
     Switch(std::move(restore));
     Steps(200);
     is_ending_ = true;
-    while (!std::ranges::all_of(clients_, &MirrorClient::is_idle)) {
-      Step();
+    if (Await("the calls",
+              [this] { return std::ranges::all_of(clients_, &MirrorClient::is_idle); })) {
+      CheckClients();
     }
+  }
+
+ private:
+  void CheckClients() {
     for (MirrorClient& client : clients_) {
       AwaitAndCompare(client, new_.context, [this] { Step(); });
     }
@@ -94,7 +102,18 @@ class MirrorRestoreTrial {
     }
   }
 
- private:
+  bool Await(const std::string& what, const std::function<bool()>& holds) {
+    constexpr int kStepsMax = 3'000;
+    for (int step = 0; !holds(); ++step) {
+      if (step == kStepsMax) {
+        violation_("the clients wait in vain for " + what);
+        return false;
+      }
+      Step();
+    }
+    return true;
+  }
+
   void Step() {
     for (MirrorClient& client : clients_) {
       client.Step(is_ending_);

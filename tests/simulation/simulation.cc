@@ -137,7 +137,7 @@ SimulationReport Simulate(const SimulationSetup& setup) {
   run(CheckMirrorAtRest);
   run(CheckRestores);
   RunIdentityTrial(Mix64(setup.seed, 2), world.report);
-  if (Mix64(setup.seed, 7) % 4 == 0) {
+  if (!world.has_failed() && Mix64(setup.seed, 7) % 2 == 0) {
     RunMirrorRestoreTrial(Mix64(setup.seed, 8), world.report);
   }
   return ReportOf(world);

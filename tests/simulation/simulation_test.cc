@@ -62,9 +62,10 @@ void ExpectCasesOfMirrors(std::map<std::string, std::uint64_t>& sums, std::uint6
   for (const char* event :
        {"local reads of snapshots", "transactions without a snapshot", "moves to a snapshot",
         "reruns with writes", "reruns without writes", "copies made again",
-        "pushes that end inside a commit", "unknown outcomes", "compared at rest",
-        "restores to a lower revision", "restores to a higher revision"}) {
-    EXPECT_GE(sums[std::string("mirrors: ") + event], runs / 30) << event;
+        "pushes that end inside a commit", "unknown outcomes", "compared with kept changes",
+        "compared with recent changes", "restores to a lower revision",
+        "restores to a higher revision"}) {
+    EXPECT_GE(sums[std::string("mirrors: ") + event], runs / 50) << event;
   }
 }
 

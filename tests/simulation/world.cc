@@ -44,7 +44,7 @@ World::World(const SimulationSetup& setup)
                 .value_bytes = has_archives ? kColdValueBytes : kValueBytes,
                 .has_users = setup.seed % 4 == 0,
                 .has_transactions = HasTransactions(setup),
-                .has_mirror = Mix64(setup.seed, 6) % 3 == 0,
+                .has_mirror = Mix64(setup.seed, 10) % 3 == 0,
                 .violation = std::bind_front(&World::Violation, this),
                 .on_revealed = std::bind_front(&QuorumMonitor::CheckDurable, &quorums)}) {
   cluster.admits_guests = setup.seed % 7 < 4;
