@@ -124,10 +124,7 @@ Task<void> MirrorUser::RunTransaction() {
   FIRN_CO_TRY(co_await RunBody(transaction, read));
   EndRead(read);
   Record(read);
-  const std::vector<Mutation> mutations = DrawMutations();
-  transaction.Write(BatchOf(mutations));
-  const Task<void> commit = RecordCommit(transaction.SendCommit({}), mutations, read.reads);
-  co_return co_await commit;
+  co_return co_await WriteAndCommit(transaction, read);
 }
 
 // The loop is that of db/transaction_attempts.h. Without holds it may starve, so it gives up early.
@@ -141,17 +138,7 @@ Task<void> MirrorUser::Transact() {
         BeginRead(fails ? MirrorRead::Kind::kFailedTransact : MirrorRead::Kind::kReadOnlyTransact);
     Transaction handle = attempts->Begin();
     remote::RemoteTransaction& transaction = remote::RemoteTransaction::Of(handle);
-    Result<void> outcome = co_await RunBody(transaction, read);
-    if (outcome && fails) {
-      outcome = FailureOfBody();
-    } else if (outcome) {
-      const std::vector<Mutation> mutations = writes ? DrawMutations() : std::vector<Mutation>();
-      transaction.Write(BatchOf(mutations));
-      const Task<void> commit =
-          writes ? RecordCommit(transaction.SendCommit({}), mutations, read.reads)
-                 : transaction.SendCommit({});
-      outcome = co_await commit;
-    }
+    Result<void> outcome = co_await RunAttempt(transaction, read, writes);
     if (!outcome) {
       const Result<void> valid = co_await transaction.ValidateFailure();
       outcome = valid ? outcome : valid;
@@ -175,6 +162,23 @@ Task<void> MirrorUser::Transact() {
     }
     co_return {};
   }
+}
+
+Task<void> MirrorUser::RunAttempt(remote::RemoteTransaction& transaction, MirrorRead& read,
+                                  bool writes) {
+  FIRN_CO_TRY(co_await RunBody(transaction, read));
+  if (read.kind == MirrorRead::Kind::kFailedTransact) {
+    co_return FailureOfBody();
+  }
+  const Task<void> commit = writes ? WriteAndCommit(transaction, read) : transaction.SendCommit({});
+  co_return co_await commit;
+}
+
+Task<void> MirrorUser::WriteAndCommit(remote::RemoteTransaction& transaction,
+                                      const MirrorRead& read) {
+  const std::vector<Mutation> mutations = DrawMutations();
+  transaction.Write(BatchOf(mutations));
+  return RecordCommit(transaction.SendCommit({}), mutations, read.reads);
 }
 
 Task<void> MirrorUser::RunBody(remote::RemoteTransaction& transaction, MirrorRead& read) {

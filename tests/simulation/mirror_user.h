@@ -41,6 +41,8 @@ class MirrorUser {
   Task<void> ReadSnapshot();
   Task<void> RunTransaction();
   Task<void> Transact();
+  Task<void> RunAttempt(remote::RemoteTransaction& transaction, MirrorRead& read, bool writes);
+  Task<void> WriteAndCommit(remote::RemoteTransaction& transaction, const MirrorRead& read);
   Task<void> RunBody(remote::RemoteTransaction& transaction, MirrorRead& read);
 
   Task<void> ReadSome(const Source& source, MirrorRead& read);
