@@ -38,8 +38,11 @@ class MirrorClient {
   bool is_idle() const;
   SimulatedConnection& connection() { return *connection_; }
 
-  // From now on, it never pauses.
-  void StayAwake() { stays_awake_ = true; }
+  // From now on, it never pauses, and its reads fail only if the cluster does.
+  void Heal() {
+    stays_awake_ = true;
+    connection_->Heal();
+  }
   // Returns what keeps the mirror from serving the node's applied state, or an empty text.
   std::string Unrest(TestReplica& node) const;
   // Requires that there is no unrest.

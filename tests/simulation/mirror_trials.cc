@@ -17,7 +17,7 @@ namespace {
 void AwaitAndCompare(MirrorClient& mirror, DatabaseContext& context,
                      const std::function<void()>& step) {
   constexpr int kStepsMax = 5'000;
-  mirror.StayAwake();
+  mirror.Heal();
   std::string unrest;
   for (int steps = 0; steps < kStepsMax; ++steps) {
     step();

@@ -129,7 +129,7 @@ Task<void> MirrorUser::RunTransaction() {
 
 // The loop is that of db/transaction_attempts.h. Without holds it may starve, so it gives up early.
 Task<void> MirrorUser::Transact() {
-  constexpr int kAttemptsMax = 4;
+  constexpr int kRunsOfBodyMax = 4;
   const bool fails = random_.OneIn(4);
   const bool writes = !fails && random_.OneIn(2);
   const std::unique_ptr<TransactionAttempts> attempts = AsynchronousAttemptsOf(database_);
@@ -146,7 +146,7 @@ Task<void> MirrorUser::Transact() {
     if (attempts->EndAttempt(handle, outcome)) {
       context().CountIf(attempt == 1 && !writes, "mirrors: reruns without writes");
       context().CountIf(attempt == 1 && writes, "mirrors: reruns with writes");
-      if (attempt < kAttemptsMax) {
+      if (attempt < kRunsOfBodyMax) {
         continue;
       }
       co_return {};
@@ -272,7 +272,7 @@ Task<void> MirrorUser::RecordCommit(Task<void> commit, std::vector<Mutation> mut
   co_return committed;
 }
 
-// Most spans lie within the keys of a partial mirror. All of a reader do, so that it continues
+// Most spans lie within the keys of a partial mirror. A reader uses only those, so it continues
 // while the cluster is unavailable.
 Span MirrorUser::DrawSpan(bool is_range) {
   const bool is_inner = role_ == Role::kReader || !random_.OneIn(3);

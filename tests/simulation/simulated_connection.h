@@ -33,6 +33,8 @@ class SimulatedConnection final : public remote::Connection {
   // It learns the true outcome of the next commit that starts, if the cluster gets that one.
   void ObserveNextCommit(CommitObserver observer) { next_observer_ = std::move(observer); }
 
+  void Heal() { link_.fails_reads = false; }
+
   bool has_commits() const { return !commits_.empty(); }
   const SimulatedLink& link() const { return link_; }
 

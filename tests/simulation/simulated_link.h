@@ -23,6 +23,7 @@ struct SimulatedLink {
 
   DatabaseContext* context;
   Random random;
+  bool fails_reads = true;  // At random, without a fault of the cluster.
   std::uint64_t restores = 0;
   // Reads whose snapshot has kept the keys that were live for the next entry, however old that is.
   std::uint64_t later_refreshes = 0;

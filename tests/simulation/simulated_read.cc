@@ -46,7 +46,7 @@ class SimulatedRead final : public SimulatedCall<remote::ReadResponse> {
   };
 
   void Serve() override {
-    if (link().now() > deadline_ || link().random.OneIn(200)) {
+    if (link().now() > deadline_ || (link().fails_reads && link().random.OneIn(200))) {
       answer_ = nullptr;
       return End(Error{pinned_ != nullptr ? ErrorCode::kSnapshotLost : ErrorCode::kUnavailable,
                        "no member answers"});
