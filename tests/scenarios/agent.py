@@ -229,6 +229,11 @@ class Agent(Target):
         commit, a worker adds 1 to "sum" outside the transaction. `receive` awaits their end."""
         self.send("count", workers)
 
+    def start_watching(self, sequence: int, prefix: str) -> None:
+        """Waits for the puts to keys with the prefix, until one has an empty value. `receive`
+        returns the values before it."""
+        self.send("watch", sequence, prefix, SECONDS_MAX * 1000)
+
     def changes_since(self, sequence: int) -> dict[int, Change]:
         return {int(number): Change(kind, keyspace, key, value, ends == "1", int(expires), int(written))
                 for number, kind, keyspace, key, value, ends, expires, written

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a program in each language sees when members die."""
 import asyncio
+import urllib.request
 
 import pytest
 
 import firn
 from agent import Agent, Code, Failure, Target, fails
-from cluster import Cluster
-from waiting import until
+from cluster import Cluster, Node
+from waiting import SECONDS_MAX, until
 
 
 def lose_leader_and_snapshots(cluster: Cluster) -> None:
@@ -34,6 +35,27 @@ def test_counters_stay_exact_when_the_leader_dies(cluster: Cluster, agent: Agent
         goal = observer.transact(set_goal)
     agent.receive()
     assert agent.multi_get("counter", "sum") == [goal, goal]
+
+
+@pytest.mark.parametrize("cluster", ["cluster"], indirect=True)
+def test_a_watch_has_each_change_once_when_its_member_dies(cluster: Cluster, agent: Agent) -> None:
+    def count_watches(node: Node) -> int:
+        with urllib.request.urlopen(f"http://{node.addresses['http']}/metrics") as page:
+            return int(page.read().partition(b"\nfirn_change_polls ")[2].split()[0])
+
+    def write(values: list[str]) -> None:
+        with firn.open(f"{cluster.url}&open_timeout={SECONDS_MAX}") as writer:
+            for value in values:
+                writer.update({"watched/key": value, "other": "unseen"})
+
+    agent.open(cluster.url, "changes")
+    until(lambda: not any(map(count_watches, cluster.nodes)), "earlier watches end")
+    agent.start_watching(agent.sequence(), "watched/")
+    member = until(lambda: next(filter(count_watches, cluster.nodes), None), "the watch waits")
+    write(["1", "2"])
+    member.kill()
+    write(["3", "4", ""])
+    assert agent.receive() == ["1", "2", "3", "4"]
 
 
 def test_transact_reruns_but_a_snapshot_reports_its_loss(cluster: Cluster, agent: Agent) -> None:

@@ -376,6 +376,24 @@ static firn_error* changes(void) {
   return error;
 }
 
+static firn_error* watch(void) {
+  firn_change_stream* stream = NULL;
+  firn_error* error =
+      firn_changes_since_with_options(database, (uint64_t)number_at(1), words[2], strlen(words[2]),
+                                      (uint64_t)number_at(3), &stream);
+  while (!error) {
+    firn_entry entry;
+    int has_entry = 0;
+    error = firn_change_stream_next(stream, &entry, &has_entry);
+    if (error || !has_entry || entry.value_size == 0) {
+      break;
+    }
+    add_bytes(entry.value, entry.value_size);
+  }
+  firn_change_stream_free(stream);
+  return error;
+}
+
 static firn_error* settle(void) {
   const char* const outcomes[] = {"", "applied", "never applied", "forgotten"};
   int outcome = 0;
@@ -445,15 +463,25 @@ static firn_error* execute(void) {
   const struct {
     const char* name;
     firn_error* (*run)(void);
-  } commands[] = {{"open", open_database},    {"close", close_database},
-                  {"describe", describe},     {"begin", begin},
-                  {"commit", commit},         {"transact", transact},
-                  {"count", run_workers},     {"changes", changes},
-                  {"keyspaces", keyspaces},   {"drop_keyspace", drop_keyspace},
-                  {"checkpoint", checkpoint}, {"backup", backup},
-                  {"compact", compact},       {"verify", verify},
-                  {"merge", merge},           {"bulk_load", bulk_load},
-                  {"tuple_key", tuple_key},   {"rotate_key", rotate_key},
+  } commands[] = {{"open", open_database},
+                  {"close", close_database},
+                  {"describe", describe},
+                  {"begin", begin},
+                  {"commit", commit},
+                  {"transact", transact},
+                  {"count", run_workers},
+                  {"changes", changes},
+                  {"watch", watch},
+                  {"keyspaces", keyspaces},
+                  {"drop_keyspace", drop_keyspace},
+                  {"checkpoint", checkpoint},
+                  {"backup", backup},
+                  {"compact", compact},
+                  {"verify", verify},
+                  {"merge", merge},
+                  {"bulk_load", bulk_load},
+                  {"tuple_key", tuple_key},
+                  {"rotate_key", rotate_key},
                   {"settle", settle}};
   for (size_t index = 0; index < sizeof commands / sizeof commands[0]; ++index) {
     if (word_is(0, commands[index].name)) {

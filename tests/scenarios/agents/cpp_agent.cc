@@ -1,18 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scenarios' agent for C++. ../agent.py defines the protocol.
+// The scenarios' agent for C++. ../agent.py defines the protocol, and ../mirror_agent.py the
+// requests that only this agent has.
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <exception>
 #include <future>
 #include <iostream>
+#include <memory>
 #include <optional>
 #include <sstream>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "firn/database.h"
 #include "firn/encryption.h"
@@ -73,10 +79,42 @@ void Reply(const char* status, Words words) {
   std::cout << line << '\n' << std::flush;
 }
 
-Database Open(const std::string& location, const std::string& variant) {
-  if (variant == "reader") {
-    return std::move(Check(Reader::Open(location)).database());
+// Only the mirror's thread adds to them.
+class MirrorWarnings {
+ public:
+  void Note(const Event& event) {
+    if (event.kind == Event::Kind::kMirror) {
+      texts_.at(count_) = event.text;
+      ++count_;
+    }
   }
+  Words List() const { return {texts_.data(), texts_.data() + count_}; }
+
+ private:
+  std::array<std::string, 64> texts_;
+  std::atomic<std::size_t> count_{0};
+};
+
+Words WordsOf(const MirrorStatus& status) {
+  return {std::string(Name(status.state)),
+          std::to_string(status.sequence),
+          std::to_string(status.memory_bytes),
+          std::to_string(status.local_reads),
+          std::to_string(status.remote_reads),
+          std::to_string(status.copies),
+          status.error ? status.error->Describe() : ""};
+}
+
+// The child replies and serves the next requests. The parent replies once the child has exited.
+Words Fork() {
+  int status = 0;
+  if (const pid_t child = ::fork(); child < 0 || (child > 0 && ::waitpid(child, &status, 0) < 0)) {
+    throw std::runtime_error("cannot fork");
+  }
+  return {std::to_string(status)};
+}
+
+Options OptionsOf(const std::string& variant) {
   Options options{.read_only = variant == "read_only"};
   if (variant == "changes") {
     options.keep_changes_for = std::chrono::hours(1);
@@ -89,7 +127,7 @@ Database Open(const std::string& location, const std::string& variant) {
       return FilterVerdict{.action = value.empty() ? kDelete : kKeep};
     };
   }
-  return Check(Database::Open(location, options));
+  return options;
 }
 
 std::string TimeOrZero(std::optional<std::chrono::system_clock::time_point> time) {
@@ -113,10 +151,11 @@ Words Read(auto& source, const Words& words, const auto&... options) {
   if (words[0] == "get") {
     return {Check(source.Get(*words[3], options...))};
   }
-  if (words[0] == "scan") {
+  if (words[0] == "scan" || words[0] == "count_keys") {
     ScanOptions range{.lower = *words[3], .upper = words[4], .reverse = words[5] == "reverse"};
     ((range.snapshot = options.snapshot), ...);
-    return Scan(source.NewIterator(range), range.reverse);
+    return words[0] == "scan" ? Scan(source.NewIterator(range), range.reverse)
+                              : Words{std::to_string(Check(source.Count(range)))};
   }
   std::vector<std::string_view> keys;
   for (std::size_t at = 3; at < words.size(); ++at) {
@@ -185,7 +224,7 @@ class Agent {
   Words Execute(const Words& words) {
     const std::string& command = *words[0];
     if (command == "open") {
-      database_ = Open(*words[1], *words[2]);
+      Open(*words[1], *words[2]);
     } else if (command == "close") {
       Check(database_.is_open() ? database_.Close() : Result<void>());
       *this = {};
@@ -200,6 +239,14 @@ class Agent {
       Count(std::stoul(*words[1]));
     } else if (command == "changes") {
       return Changes(std::stoull(*words[1]));
+    } else if (command == "watch") {
+      return Watch(std::stoull(*words[1]), *words[2], milliseconds(std::stoll(*words[3])));
+    } else if (command == "mirror_status") {
+      return WordsOf(database_.GetMirrorStatus().value());
+    } else if (command == "mirror_warnings") {
+      return warnings_->List();
+    } else if (command == "fork") {
+      return Fork();
     } else if (command == "settle") {
       return {std::string(Name(Check(database_.Settle(*words[1]))))};
     } else if (command == "keyspaces") {
@@ -214,11 +261,27 @@ class Agent {
   }
 
  private:
+  void Open(const std::string& location, const std::string& variant) {
+    Options options = OptionsOf(variant);
+    options.callbacks.event = [warnings = warnings_](const Event& event) { warnings->Note(event); };
+    if (variant == "reader") {
+      reader_ = Check(Reader::Open(location, options));
+      database_ = std::move(reader_.database());
+    } else {
+      database_ = Check(Database::Open(location, options));
+    }
+  }
+
   // Returns false for any other command.
   bool Maintain(const Words& words) {
     const std::string& command = *words[0];
     if (command == "drop_keyspace") {
       Check(database_.DropKeyspace(*words[1]));
+    } else if (command == "catch_up") {
+      Check(reader_.CatchUp());
+    } else if (command == "exit") {
+      *this = {};
+      ::_exit(0);
     } else if (command == "checkpoint") {
       Check(database_.Checkpoint(*words[1]));
     } else if (command == "backup") {
@@ -260,7 +323,8 @@ class Agent {
     Database named = words[2]->empty() ? Database() : Check(database_.Keyspace(*words[2]));
     Database& keyspace = words[2]->empty() ? database_ : named;
     const std::string& target = *words[1];
-    if (words[0] == "get" || words[0] == "multi_get" || words[0] == "scan") {
+    if (words[0] == "get" || words[0] == "multi_get" || words[0] == "scan" ||
+        words[0] == "count_keys") {
       const ReadOptions options{.snapshot = target == "snapshot" ? &*snapshot_ : nullptr};
       return target == "transaction" ? Read(transaction->For(keyspace), words)
                                      : Read(keyspace, words, options);
@@ -319,6 +383,18 @@ class Agent {
     return words;
   }
 
+  Words Watch(std::uint64_t sequence, const std::string& prefix, milliseconds wait) const {
+    ChangeStream stream = Check(database_.ChangesSince(sequence, {.prefix = prefix, .wait = wait}));
+    Words values;
+    for (auto change = Check(stream.Next()); change && !change->entry.value.empty();
+         change = Check(stream.Next())) {
+      values.emplace_back(change->entry.value);
+    }
+    return values;
+  }
+
+  std::shared_ptr<MirrorWarnings> warnings_ = std::make_shared<MirrorWarnings>();
+  Reader reader_;
   Database database_;
   WriteBatch batch_;
   std::optional<Transaction> transaction_;

@@ -96,6 +96,15 @@ async function changes (sequence) {
   return words
 }
 
+async function watch (sequence, prefix, wait) {
+  const values = []
+  for await (const change of db.changesSince(Number(sequence), { prefix, wait: Number(wait) })) {
+    if (change.value.length === 0) break
+    values.push(change.value)
+  }
+  return values
+}
+
 const commands = {
   open (location, variant) {
     db = new FirnLevel(String(location), { ...encodings, ...variants[variant], strict: true })
@@ -112,6 +121,7 @@ const commands = {
   count: (workers) => Promise.all(Array.from({ length: Number(workers) }, count)),
   start_get (key) { db.get(String(key)).catch(() => {}) },
   changes,
+  watch,
   settle: async (writeId) => [await db.settle(String(writeId))],
   keyspaces: () => db.keyspaces(),
   drop_keyspace: (name) => db.dropKeyspace(String(name)),

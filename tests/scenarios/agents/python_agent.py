@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scenarios' agent for Python. ../agent.py defines the protocol."""
 import concurrent.futures
+import itertools
 import sys
 import traceback
 from collections.abc import Iterable, Iterator
@@ -113,6 +114,9 @@ def execute(command: str, words: list[Any]) -> Iterable[object]:
             concurrent.futures.ThreadPoolExecutor().submit(db.get, first)
         case "changes":
             return changes(db, int(first))
+        case "watch":
+            with db.changes_since(int(first), prefix=words[1], wait=int(words[2]) / 1000) as stream:
+                return list(itertools.takewhile(bool, (change.value for change in stream)))
         case "settle":
             return [db.settle(first)]
         case "keyspaces":

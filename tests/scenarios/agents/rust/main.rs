@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{io, str, thread};
 
 use firn::{
-    Archive, ArchiveKey, Batch, Cursor, Database, Durability, FilterVerdict, OldKey, Operation,
-    Options, Reader, Resources, Snapshot, Transaction, WriteOptions, WriteOutcome,
+    Archive, ArchiveKey, Batch, ChangeOptions, Cursor, Database, Durability, FilterVerdict, OldKey,
+    Operation, Options, Reader, Resources, Snapshot, Transaction, WriteOptions, WriteOutcome,
 };
 
 type Words = Vec<Option<Vec<u8>>>;
@@ -130,6 +130,17 @@ fn changes(db: &Database, sequence: u64) -> Result<Words> {
     Ok(words)
 }
 
+fn watch(db: &Database, sequence: u64, options: &ChangeOptions) -> Result<Words> {
+    let mut values = Words::new();
+    for change in db.changes_since_with(sequence, options)? {
+        match change?.operation {
+            Operation::Put { value, .. } if !value.is_empty() => values.push(Some(value)),
+            _ => break,
+        }
+    }
+    Ok(values)
+}
+
 fn open(location: &str, variant: &str) -> Result<Box<dyn Deref<Target = Database>>> {
     let options = Options::new();
     let options = match variant {
@@ -140,7 +151,11 @@ fn open(location: &str, variant: &str) -> Result<Box<dyn Deref<Target = Database
         "callbacks" => options
             .merge_operator("", |_, _, operand| Ok(operand.to_vec()))
             .compaction_filter(|_, _, value| {
-                if value.is_empty() { FilterVerdict::Delete } else { FilterVerdict::Keep }
+                if value.is_empty() {
+                    FilterVerdict::Delete
+                } else {
+                    FilterVerdict::Keep
+                }
             }),
         _ => options,
     };
@@ -227,6 +242,11 @@ impl<'a> Session<'a> {
                 workers.into_iter().try_for_each(|worker| worker.join().unwrap())
             })?,
             ("changes", sequence) => return changes(db, sequence.parse()?),
+            ("watch", sequence) => {
+                let wait = Duration::from_millis(request.text(3).parse()?);
+                let options = ChangeOptions::new().prefix(request.text(2)).wait(wait);
+                return watch(db, sequence.parse()?, &options);
+            }
             ("settle", write_id) => {
                 return Ok(vec![word(match db.settle(write_id)? {
                     WriteOutcome::Applied => "applied",
