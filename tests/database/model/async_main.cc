@@ -239,7 +239,10 @@ void RunActors(Run& run, std::uint64_t calls) {
     actor.CompareAll();
   }
   Require(run.database.Get("counter").value() == std::to_string(run.commits), "wrong counter");
-  std::cout << R"({"commits": )" << run.commits << R"(, "unwritten": )" << run.unwritten << "}\n";
+  const MirrorStatus mirror = run.database.GetMirrorStatus().value_or(MirrorStatus());
+  std::cout << R"({"commits": )" << run.commits << R"(, "unwritten": )" << run.unwritten
+            << R"(, "local_reads": )" << mirror.local_reads << R"(, "remote_reads": )"
+            << mirror.remote_reads << "}\n";
 }
 
 }  // namespace

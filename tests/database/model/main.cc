@@ -56,7 +56,10 @@ class ClientRun {
         return false;
       }
     }
-    std::cout << R"({"commits": )" << commits_ << R"(, "conflicts": )" << conflicts_ << "}\n";
+    const MirrorStatus mirror = run_.keyspace(0).GetMirrorStatus().value_or(MirrorStatus());
+    std::cout << R"({"commits": )" << commits_ << R"(, "conflicts": )" << conflicts_
+              << R"(, "local_reads": )" << mirror.local_reads << R"(, "remote_reads": )"
+              << mirror.remote_reads << "}\n";
     return true;
   }
 
