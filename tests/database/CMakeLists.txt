@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # DatabaseService on real processes.
 firn_python_test(database.balancer outside PYTEST balancer_test.py
-  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT} FIRN_CPP_AGENT=$<TARGET_FILE:cpp_agent>)
 firn_python_test(database.calls quick PYTEST calls_test.py)
 firn_python_test(database.causes processes PYTEST causes_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
@@ -20,6 +20,10 @@ firn_python_test(database.limits processes PYTEST limits_test.py)
 firn_python_test(database.loops processes PYTEST loops_test.py)
 firn_python_test(database.manual processes PYTEST manual_test.py)
 firn_python_test(database.members processes PYTEST members_test.py)
+foreach(file mirror mirror_upkeep)
+  firn_python_test(database.${file} processes PYTEST ${file}_test.py
+    ENVIRONMENT FIRN_CPP_AGENT=$<TARGET_FILE:cpp_agent> FIRN_SANITIZE=${FIRN_SANITIZE})
+endforeach()
 firn_python_test(database.recent_changes processes PYTEST recent_changes_test.py)
 firn_python_test(database.relay processes PYTEST relay_test.py)
 firn_python_test(database.unknown_outcome processes PYTEST unknown_outcome_test.py

@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Debian's nginx and HAProxy send each request to the next of three members, with the settings of
 docs/reference/protocol.md."""
+from collections.abc import Callable
+
 import pytest
 
 import firn
 from balancers import start_haproxy, start_nginx
+from database_client import Client, put
+from mirrors import MIB, Mirrors, fill
 from ports import free_port
 from program import run
 from scrape import Scrape
@@ -39,3 +43,21 @@ def test_scans_transactions_and_dumps_work_and_leave_no_snapshot(members, start_
             assert Scrape(db.node).sum("firn_client_calls_total", method="firn.v1.DatabaseService/Read")
             until(lambda: Scrape(db.node).sum("firn_open_snapshots") == 0, "no snapshot is open",
                   seconds=SECONDS_MAX / 2)  # They would time out after a minute.
+
+
+@pytest.mark.parametrize("start_balancer", [start_nginx, start_haproxy])
+def test_a_mirror_copies_once_and_stays_local(
+        members: list[Client], mirrors: Mirrors, start_balancer: Callable[..., None]) -> None:
+    count = fill(members[0], MIB)  # Four pages.
+    with Server() as proxy:
+        start_balancer(proxy, port := free_port(), [db.node.addresses["client"] for db in members])
+        mirror = mirrors.open(f"127.0.0.1:{port}", "mirror=1h&mirror_memory=4MiB")
+        for number, db in enumerate(members * 3):
+            db.commit(put(b"theirs", b"%d" % number))
+            mirror.put("own", str(number))
+            assert mirror.multi_get("own", "theirs") == [str(number)] * 2
+            with mirror.reading_locally():
+                assert mirror.snapshot().get("own") == str(number)
+                assert mirror.count_keys() == count + 2
+        assert mirror.status().copies == 1 and not mirror.warnings()
+        mirror.call("close")

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures that start nodes and stop them after the test."""
 import contextlib
+from collections.abc import Iterator
 
 import pytest
 
 from database_client import Client, status_of
+from mirrors import Mirrors
 from servers import Firn
 from users import Users
 from waiting import until
@@ -37,3 +39,10 @@ def _members(start):
     others = [start(tick="100ms", join=first.node.addresses["client"]) for _ in range(2)]
     until(lambda: sum(not each.is_learner for each in status_of(first).members) == 3, "voters")
     return first, *others
+
+
+@pytest.fixture(name="mirrors")
+def _mirrors(start: object) -> Iterator[Mirrors]:  # pylint: disable=unused-argument
+    """They end before the nodes."""
+    with Mirrors() as mirrors:
+        yield mirrors
