@@ -7,6 +7,7 @@
 #include <bit>
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -335,6 +336,32 @@ Result<void> RunAttempts(TransactionAttempts& attempts,
   }
 }
 
+// A body may throw because of what it has read from a mirror, so an exception counts as a failure
+// of the attempt. It reaches the caller only if those reads were current.
+Result<void> RunAttemptsOnMirror(TransactionAttempts& attempts,
+                                 const std::function<Result<void>(Transaction&)>& body,
+                                 const WriteOptions& options) {
+  constexpr const char* kHasThrown = "the transaction's body has thrown";
+  std::exception_ptr thrown;
+  const auto catching_body = [&](Transaction& transaction) -> Result<void> {
+    thrown = nullptr;
+    try {
+      return body(transaction);
+    } catch (...) {
+      thrown = std::current_exception();
+      if (thrown == nullptr) {
+        throw;  // The thread is exiting.
+      }
+      return Error{ErrorCode::kInvalidArgument, kHasThrown};
+    }
+  };
+  Result<void> outcome = RunAttempts(attempts, catching_body, options);
+  if (thrown != nullptr && outcome.error().context == kHasThrown) {
+    std::rethrow_exception(thrown);
+  }
+  return outcome;
+}
+
 }  // namespace
 
 void NoteRunningFiber(const void* fiber) {
@@ -347,7 +374,8 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
                                 const WriteOptions& options) const {
   if (is_remote()) {
     RemoteAttempts attempts(handle(), RemoteAttempts::Body::kOnThisThread);
-    return RunAttempts(attempts, body, options);
+    return handle().remote()->mirror() != nullptr ? RunAttemptsOnMirror(attempts, body, options)
+                                                  : RunAttempts(attempts, body, options);
   }
   LocalAttempts attempts(*this);
   return RunAttempts(attempts, body, options);

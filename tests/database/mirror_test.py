@@ -82,7 +82,7 @@ def test_each_transact_of_a_series_makes_one_call(db: Client, mirrors: Mirrors) 
     assert [value for _, value in mirror.scan("sum")] == ["01234"] * 50
 
 
-@pytest.mark.parametrize("ending", ["writes", "writes nothing", "reads outside"])
+@pytest.mark.parametrize("ending", ["writes", "writes nothing", "raises", "reads outside"])
 def test_a_transact_that_has_read_a_stale_key_runs_again(
         db: Client, mirrors: Mirrors, ending: str) -> None:
     seen = []
