@@ -121,7 +121,7 @@ class EngineStore final : public remote::MirrorStore {
   bool has_room() const override { return engine_->for_replica().HasRoom(); }
 
   // The margin after a compaction keeps a store that is nearly full from compacting all the time.
-  Result<void> MakeRoom() override {
+  Result<void> MakeRoom(const std::function<void()>& release_old_rows) override {
     if (!has_room()) {
       FIRN_TRY(engine_->Flush());
     }
@@ -132,6 +132,7 @@ class EngineStore final : public remote::MirrorStore {
     if (CountTableBytes() <= memory_bytes_ / 2) {
       return {};
     }
+    release_old_rows();
     FIRN_TRY(engine_->CompactRange({}));
     if (CountTableBytes() <= memory_bytes_ / 8 * 3) {
       return {};

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How a mirror keeps, loses and regains its copy, and what it then reports."""
+import os
 import pathlib
 import shutil
 import signal
@@ -198,6 +199,26 @@ def test_keys_that_do_not_fit_are_read_from_the_cluster(db: Client, mirrors: Mir
         assert mirror.count_keys() == count
     for advice in "mirror=1h&mirror_memory=16MiB", f"{SMALL}&mirror_prefix=0":
         assert mirrors.open(db, advice).status().state == "current"
+
+
+@pytest.mark.parametrize("expires", [False, True], ids=["overwrites", "expiring keys"])
+def test_endless_writes_stay_within_the_budget(db: Client, mirrors: Mirrors, expires: bool) -> None:
+    def write(steps: range) -> int:
+        for step in steps:
+            if expires:
+                fill(db, 256 * KIB, b"%d/" % step, expire_after_ms=1)
+            else:
+                fill(db, 256 * KIB, b"%d/" % (step % 2))
+            written = db.commit(put(b"step"))
+            until(lambda: mirror.status().sequence >= written or mirror.warnings(), "the commit",
+                  interval=0.001)
+            assert not mirror.warnings() and mirror.status().memory_bytes <= 4 * MIB
+        return mirror.resident_bytes()
+
+    mirror = mirrors.open(db, SMALL)
+    early, late = write(range(16)), write(range(16, 160))
+    assert mirror.status().copies == 1
+    assert late < early + 8 * MIB or os.environ.get("FIRN_SANITIZE")  # Those keep freed memory.
 
 
 def test_a_forked_child_has_its_own_mirror_while_changes_arrive(db: Client, mirrors: Mirrors) -> None:

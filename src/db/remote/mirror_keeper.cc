@@ -146,7 +146,7 @@ Result<void> MirrorKeeper::Step(nanoseconds now) {
     FIRN_TRY(Ask(now));
     FIRN_TRY(mirror_.CheckCopy());
   }
-  return store_->MakeRoom();
+  return store_->MakeRoom([this] { mirror_.ReleaseOldStates(); });
 }
 
 Result<void> MirrorKeeper::Send(std::unique_ptr<Call> call) {

@@ -49,8 +49,9 @@ class MirrorStore {
 
   // The others are thread-safe.
   virtual bool has_room() const = 0;
-  // May take long. Fails with kNoSpace if the keys do not fit the budget.
-  virtual Result<void> MakeRoom() = 0;
+  // May take long. Fails with kNoSpace if the keys do not fit the budget. Rows that are still held
+  // keep overwritten and expired keys alive, so it calls `release_old_rows` before a compaction.
+  virtual Result<void> MakeRoom(const std::function<void()>& release_old_rows) = 0;
   virtual std::uint64_t CountMemoryBytes() const = 0;
 };
 
