@@ -5,6 +5,8 @@ function(firn_cluster_test name file label)
     FIRN_HISTORY_CHECK=$<TARGET_FILE:history_check> FIRN_RELEASES=${PROJECT_BINARY_DIR}/releases)
 endfunction()
 
+set(agent ENVIRONMENT FIRN_CPP_AGENT=$<TARGET_FILE:cpp_agent>)
+
 firn_cluster_test(archive archive quick)
 firn_cluster_test(failover failover quick)
 firn_cluster_test(specification.1 specification slow --nodes 1)
@@ -24,19 +26,21 @@ firn_cluster_test(identity identity processes)
 firn_python_test(cluster.journal processes PYTEST journal_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_cluster_test(leader_lease leader_lease processes)
+firn_cluster_test(mirror mirror processes ${agent})
 firn_cluster_test(partition partition processes)
 firn_cluster_test(repair repair processes)
 firn_cluster_test(serializability serializability processes)
 firn_cluster_test(transaction transaction processes)
 firn_python_test(cluster.undo_lifetimes processes PYTEST undo_lifetimes_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
-firn_cluster_test(upgrade upgrade extended -k 0.5.0)
+firn_cluster_test(upgrade upgrade extended -k 0.5.0 ${agent})
 set_tests_properties(cluster.upgrade PROPERTIES COST 3)  # It builds that release.
 firn_cluster_test(keyspace_commands keyspace_commands processes -k "not earlier_release")
 firn_cluster_test(keyspace_commands.mixed keyspace_commands outside -k earlier_release)
 firn_cluster_test(upgrade.older upgrade outside -k "not 0.5.0")
 set_tests_properties(cluster.upgrade.older cluster.keyspace_commands.mixed
   PROPERTIES RESOURCE_LOCK release)  # Both build 0.4.0.
+firn_cluster_test(mirror.timed mirror timed ${agent})
 firn_cluster_test(random_faults.timed random_faults timed)
 firn_cluster_test(serializability.timed serializability timed)
 if(FIRN_NODE)
