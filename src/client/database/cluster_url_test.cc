@@ -70,6 +70,34 @@ TEST(ClusterUrl, FindsNoKeyspaceInAUrlThatIsValidWithoutOne) {
             (Addresses{"ann@b/ca", "a:1", ""}));
 }
 
+TEST(ClusterUrl, TakesAMirror) {
+  EXPECT_FALSE(Parsed("firn://a/b").mirror);
+  const remote::MirrorSettings whole = Parsed("firn://a/b?mirror=1.5").mirror.value();
+  EXPECT_EQ(whole.lag.count(), 1'500);
+  EXPECT_TRUE(whole.prefix.empty() && !whole.memory_bytes);
+  const remote::MirrorSettings part =
+      Parsed("firn://a?mirror_prefix=u/%00%26&mirror_memory=4MiB&mirror=10ms").mirror.value();
+  EXPECT_EQ(part.lag.count(), 10);
+  EXPECT_EQ(part.prefix, std::string("u/\0&", 4));
+  EXPECT_EQ(part.memory_bytes, std::size_t{4} << 20);
+}
+
+TEST(ClusterUrl, SaysHowToCorrectAMirror) {
+  for (const auto& [query, hint] :
+       {std::pair{"mirror=true", "as in mirror=1s"}, std::pair{"mirror=0", "as in mirror=1s"},
+        std::pair{"mirror=9ms", "between 10ms and"}, std::pair{"mirror=366d", "and 365d"},
+        std::pair{"mirror_prefix=p", "add mirror=1s"},
+        std::pair{"mirror_memory=1GiB", "add mirror=1s"},
+        std::pair{"mirror=1s&mirror_memory=4095KiB", "between 4MiB and"},
+        std::pair{"mirror=1s&mirror_memory=17TiB", "and 16TiB"},
+        std::pair{"mirror=1s&mirror_memory=much", "like 1GiB"},
+        std::pair{"mirror=1s&mirror=2s", "twice"}, std::pair{"mirror_lag=1s", "mirror_prefix"}}) {
+    const Result<ClusterUrl> parsed = ParseClusterUrl(std::string("firn://a?") + query);
+    ASSERT_FALSE(parsed) << query;
+    EXPECT_NE(parsed.error().context.find(hint), std::string::npos) << parsed.error().context;
+  }
+}
+
 TEST(ClusterUrl, RefusesMistakesWithoutQuotingThem) {
   for (const char* url : {"firn://",
                           "zq://a",
