@@ -9,6 +9,7 @@ import pathlib
 import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 import grpc
 import pytest
@@ -18,6 +19,7 @@ from archiving import moment, restored
 from cluster import Cluster, Loopback, Node
 from database_sample import DatabaseCalls, DatabaseSample, reason_of
 from firn.v1 import kv_pb2, kv_pb2_grpc
+from mirror_agent import MirrorAgent
 from ports import free_address
 from program import PROGRAM, run
 from servers import FirnServer, FirnWithStubs
@@ -237,6 +239,33 @@ async def test_the_writes_of_many_threads_apply_once_through_an_upgrade(grown, r
         for node in cluster.nodes:
             await asyncio.gather(asyncio.to_thread(add_from_threads), install(node))
             await asyncio.to_thread(add_from_threads)
+
+
+@pytest.mark.parametrize("release", ["0.5.0"])
+async def test_a_mirror_starts_after_the_upgrade_and_a_watch_works_throughout(
+        grown: Any, release: str) -> None:
+    old = await asyncio.to_thread(build, release)
+    async with (grown(Cluster(program=old, **SETTINGS), 3) as cluster,
+                contextlib.AsyncExitStack() as agents):
+        agents.callback((mirror := MirrorAgent()).end)
+        agents.callback((watcher := MirrorAgent()).end)
+        watcher.open(cluster.url, "changes")
+        mirror.open(f"{cluster.url}&mirror=1h")
+        warning, = until(mirror.warnings, "a warning")
+        assert "a mirror needs Firn 0.6 or later on all members" in warning
+        for number, node in enumerate(cluster.nodes):
+            watcher.start_watching(watcher.sequence(), "k")
+            mirror.put("k1", str(number))
+            assert mirror.get("k1") == str(number) and (number or not mirror.status().local_reads)
+            await install(node)
+            mirror.put("k2", "")
+            assert watcher.receive() == [str(number)]
+        mirror.await_state("current")
+        watcher.put("k1", "last")
+        until(lambda: mirror.get("k1") == "last", "the mirror follows")
+        with mirror.reading_locally():
+            assert mirror.get("k1") == "last"
+        assert mirror.warnings().count(warning) == 1
 
 
 @pytest.mark.parametrize("release", ["0.5.0"])
