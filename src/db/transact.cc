@@ -340,9 +340,9 @@ Result<void> RunAttempts(TransactionAttempts& attempts,
 
 // A body may throw because of what it has read from a mirror, so an exception counts as a failure
 // of the attempt. It reaches the caller only if those reads were current.
-Result<void> RunAttemptsOnMirror(TransactionAttempts& attempts,
-                                 const std::function<Result<void>(Transaction&)>& body,
-                                 const WriteOptions& options) {
+Result<void> TransactOnMirror(const Database& database,
+                              const std::function<Result<void>(Transaction&)>& body,
+                              const WriteOptions& options) {
   constexpr const char* kHasThrown = "the transaction's body has thrown";
   std::exception_ptr thrown;
   const auto catching_body = [&](Transaction& transaction) -> Result<void> {
@@ -357,7 +357,7 @@ Result<void> RunAttemptsOnMirror(TransactionAttempts& attempts,
       return Error{ErrorCode::kInvalidArgument, kHasThrown};
     }
   };
-  Result<void> outcome = RunAttempts(attempts, catching_body, options);
+  Result<void> outcome = TransactUntilThrown(database, catching_body, options);
   if (thrown != nullptr && outcome.error().context == kHasThrown) {
     std::rethrow_exception(thrown);
   }
@@ -372,15 +372,23 @@ void NoteRunningFiber(const void* fiber) {
   }
 }
 
+Result<void> TransactUntilThrown(const Database& database,
+                                 const std::function<Result<void>(Transaction&)>& body,
+                                 const WriteOptions& options) {
+  if (database.is_remote()) {
+    RemoteAttempts attempts(internal::DatabaseHandle::Of(database),
+                            RemoteAttempts::Body::kOnThisThread);
+    return RunAttempts(attempts, body, options);
+  }
+  LocalAttempts attempts(database);
+  return RunAttempts(attempts, body, options);
+}
+
 Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,
                                 const WriteOptions& options) const {
-  if (is_remote()) {
-    RemoteAttempts attempts(handle(), RemoteAttempts::Body::kOnThisThread);
-    return handle().remote()->mirror() != nullptr ? RunAttemptsOnMirror(attempts, body, options)
-                                                  : RunAttempts(attempts, body, options);
-  }
-  LocalAttempts attempts(*this);
-  return RunAttempts(attempts, body, options);
+  return is_remote() && handle().remote()->mirror() != nullptr
+             ? TransactOnMirror(*this, body, options)
+             : TransactUntilThrown(*this, body, options);
 }
 
 std::unique_ptr<TransactionAttempts> AsynchronousAttemptsOf(const Database& database) {

@@ -445,7 +445,8 @@ py::object Transact(const Database& self, const py::function& body, const py::ob
   Result<void> committed;
   {
     const ReleasedGil released(&interruption);
-    committed = (*database)->Transact(
+    committed = TransactUntilThrown(
+        **database,
         [&](Transaction& transaction) -> Result<void> {
           released.WithGil([&] {
             ThrowIfInterrupted(interruption);
