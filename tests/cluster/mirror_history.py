@@ -93,6 +93,9 @@ class Client:
                                 "failing transact"]
         while not has_enough.wait(self._random.random() / 100):  # The others get ahead meanwhile.
             kind = self._random.choice(kinds)
+            if kind == "read" and 0 < self._lag < 1 and self._random.randrange(25) == 0:
+                self.agent.pause_until_request()
+                has_enough.wait(1.5 * self._lag)
             operation = Operation(self._number, kind, self._lag * (kind == "read"), time.monotonic())
             try:
                 self._perform(operation)

@@ -25,7 +25,7 @@ from random_faults import MINUTES, MISFORTUNES, SEED, heal
 from waiting import SECONDS_MAX, until, until_async
 
 LAG = 0.2
-OPERATIONS = 20  # Required of each running client before, during and after a fault.
+OPERATIONS = 10  # Required of each running client before, during and after a fault.
 AHEAD, BEHIND = ["datefudge", "366 days"], ["datefudge", "366 days ago"]
 # The mirror, its lag and the clock. With a long lag, only the handle's own calls keep it right.
 CLIENTS = [(f"&mirror={LAG}", LAG, AHEAD), (f"&mirror={LAG}&mirror_prefix={PREFIX}", LAG, BEHIND),
@@ -78,7 +78,7 @@ class Episode:
             return sum(each.kind != "read" for each in client.history)
 
         start = time.monotonic()
-        goals = [(each, count(each) + OPERATIONS // 2) for each in self._clients if each is not without]
+        goals = [(each, count(each) + OPERATIONS) for each in self._clients if each is not without]
         await until_async(lambda: any(each.done() for each in self._running) or (
             time.monotonic() > start + 2 * LAG and all(count(each) >= goal for each, goal in goals)),
             "operations of each client")
@@ -113,9 +113,8 @@ async def test_mirrors_keep_their_promises_under_faults(
 
     async def inject(faults: list[str]) -> None:
         async with Episode(clients).checked() as episode:
-            for client in clients[:-1]:
-                with client.agent.paused():
-                    await episode.await_progress(without=client)
+            with clients[2].agent.paused():  # The first two pause themselves between operations.
+                await episode.await_progress(without=clients[2])
             for fault in faults:
                 MISFORTUNES[fault](leader := await cluster.leader())
                 await episode.await_progress()
@@ -139,7 +138,7 @@ async def test_mirrors_keep_their_promises_under_faults(
         for client in clients[:-1]:
             status = client.agent.await_state("current", copies=2)
             print(status)
-            assert status.local_reads > OPERATIONS
+            assert status.local_reads > 2 * OPERATIONS
 
 
 WRITE = Operation(0, "write", 0, 1, 2, writes=[("put", "a", "1"), ("put", "b", "1")], commit_id="1")

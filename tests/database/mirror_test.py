@@ -126,55 +126,60 @@ def test_reads_return_to_the_mirror_while_others_write_without_a_pause(
         assert not any(writer.exception() for writer in writers)
 
 
-def test_a_get_sees_an_own_write_with_an_unknown_outcome(db: Client, mirrors: Mirrors) -> None:
-    """The proxy passes no stream on, so only a read can bring the write to the mirror."""
+@pytest.fixture(name="proxy")
+def _proxy(db: Client) -> Iterator[LateProxy]:
+    """It stalls the first stream, which is the mirror's, so only reads bring changes to the mirror.
+    A watch gets long polls."""
     with LateProxy(db.node.addresses["client"]) as proxy:
         proxy.plan("Exchange", *["unimplemented"] * 100)
-        proxy.plan("Follow", *["stall"] * 100)
-        mirror = mirrors.open(proxy.address)
-        mirror.put("k", "first")
-        assert mirror.get("k") == "first"
-        proxy.plan("Commit", "lose response", "hold")
-        with fails(Code.UNKNOWN):
-            mirror.put("k", "second")
+        proxy.plan("Follow", "stall", *["unimplemented"] * 100)
+        yield proxy
+
+
+def test_a_get_sees_an_own_write_with_an_unknown_outcome(proxy: LateProxy, mirrors: Mirrors) -> None:
+    mirror = mirrors.open(proxy.address)
+    mirror.put("k", "first")
+    assert mirror.get("k") == "first"
+    proxy.plan("Commit", "lose response", "hold")
+    with fails(Code.UNKNOWN):
+        mirror.put("k", "second")
+    assert mirror.get("k") == "second"
+    with mirror.reading_locally():
         assert mirror.get("k") == "second"
-        with mirror.reading_locally():
-            assert mirror.get("k") == "second"
-        mirror.call("close")
 
 
-def test_a_get_finds_the_change_that_a_watch_has_reported(db: Client, mirrors: Mirrors) -> None:
+def test_a_get_finds_the_change_that_a_watch_has_reported(
+        db: Client, proxy: LateProxy, mirrors: Mirrors) -> None:
     sequence = db.keep_changes()
-    mirror = mirrors.open(db, "mirror=1h&mirror_prefix=k")
-    for number in map(str, range(50)):
+    mirror = mirrors.open(proxy.address, "mirror=1h&mirror_prefix=k")
+    until(lambda: proxy.held, "the mirror's stream stalls")
+    for number in map(str, range(5)):
         mirror.start_watching(sequence, "signal")
         sequence = put_all(db, {"k": number, "signal": ""})
         assert mirror.receive() == [] and mirror.get("k") == number
 
 
-def test_catch_up_lets_a_reader_see_all_earlier_writes(db: Client, mirrors: Mirrors) -> None:
-    reader = mirrors.open(db, variant="reader")
-    for number in map(str, range(20)):
-        with reader.paused():
-            put_all(db, {"k": number})
-            reader.send("catch_up")
-        reader.receive()
+def test_catch_up_lets_a_reader_see_all_earlier_writes(
+        db: Client, proxy: LateProxy, mirrors: Mirrors) -> None:
+    reader = mirrors.open(proxy.address, variant="reader")
+    for number in map(str, range(5)):
+        put_all(db, {"k": number})
+        reader.call("catch_up")
         assert reader.get("k") == number
-    with paused(db.node):
-        assert reader.get("k") == number
+        with reader.reading_locally():
+            assert reader.get("k") == number
 
 
 def test_a_client_that_was_paused_reads_nothing_beyond_its_lag(db: Client, mirrors: Mirrors) -> None:
     mirror = mirrors.open(db, "mirror=100ms")
     for number in map(str, range(3)):
         mirror.await_state("current")
-        with mirror.paused():
-            fill(db, MIB)  # The get starts before the mirror has applied this.
-            put_all(db, {"last": number})
-            written = time.monotonic()
-            until(lambda: time.monotonic() > written + 0.1, "the lag passes")
-            mirror.send("get", "database", "", "last")
-        assert mirror.receive() == [number]
+        mirror.pause_until_request()
+        fill(db, MIB)  # The get starts before the mirror has applied this.
+        put_all(db, {"last": number})
+        written = time.monotonic()
+        until(lambda: time.monotonic() > written + 0.1, "the lag passes")
+        assert mirror.get("last") == number
 
 
 @pytest.mark.skipif(not shutil.which("datefudge"), reason="needs apt-get install datefudge")

@@ -24,6 +24,13 @@ class MirrorStatus(NamedTuple):
 class MirrorAgent(Agent):
     def __init__(self, wrapper: Sequence[str] = ()) -> None:
         super().__init__("cpp", [*wrapper, os.environ["FIRN_CPP_AGENT"]])
+        self._resumes_at_request = False
+
+    def send(self, *words: object) -> None:
+        super().send(*words)
+        if self._resumes_at_request:
+            self._resumes_at_request = False
+            self._process.send_signal(signal.SIGCONT)
 
     def count_keys(self, lower: str = "", upper: str | None = None) -> int:
         return int(self._access("count_keys", lower, upper, "forward")[0])
@@ -56,10 +63,18 @@ class MirrorAgent(Agent):
         pages = pathlib.Path(f"/proc/{self._process.pid}/statm").read_text("ascii").split()[1]
         return int(pages) * os.sysconf("SC_PAGE_SIZE")
 
-    @contextlib.contextmanager
-    def paused(self) -> Iterator[None]:
+    def _pause(self) -> None:
         self._process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, self._process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+    def pause_until_request(self) -> None:
+        """The next request then races with the thread that brings the mirror up to date."""
+        self._pause()
+        self._resumes_at_request = True
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        self._pause()
         try:
             yield
         finally:
