@@ -404,7 +404,7 @@ class Database {
   // docs/reference/limits.md). Holds start after the first conflict, and cover only the keyspaces
   // that `body` uses. If the URL's timeout is at least two seconds, it excludes the time that a
   // write waits for a hold. After kSnapshotLost, Transact starts again, up to 16 times. It never
-  // repeats a commit that ended with kUnknownOutcome.
+  // repeats a commit that ended with kUnknownOutcome. With a mirror, see docs/data/mirror.md.
   //
   // On a cluster, a transaction can conflict forever in two cases. The first is a busy key that the
   // user may only read, because holds cover only keys that the user may write. The second is a
