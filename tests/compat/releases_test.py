@@ -47,7 +47,7 @@ def test_the_last_release_is_in_the_release_check_and_the_first_upgrade() -> Non
     version, commit = RELEASED[0]
     suites = (ROOT / "tests/released/CMakeLists.txt").read_text()
     assert f"\nfirn_released_tests({version} {commit} processes" in suites
-    assert f"upgrade extended -k {version})" in (ROOT / "tests/cluster/CMakeLists.txt").read_text()
+    assert f"upgrade extended -k {version} ${{agent}})" in (ROOT / "tests/cluster/CMakeLists.txt").read_text()
 
 
 def test_options_gain_no_field():
