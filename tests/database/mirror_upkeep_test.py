@@ -190,6 +190,19 @@ def test_a_mirror_warns_once_however_often_the_cluster_is_late(db: Client, mirro
     assert mirror.status().copies == 1
 
 
+def test_a_second_cause_has_its_own_warning(db: Client, mirrors: Mirrors) -> None:
+    space = db.open(b"space")
+    mirror = mirrors.open(db, keyspace="space")
+    with mirror.paused():
+        db.commit(put(b"k", keyspace=space))
+        db.call("Keyspace", configure={"keep_changes_for_ms": HOUR_MS})
+    mirror.await_state("current", copies=2)
+    db.call("Keyspace", drop=space)
+    until(lambda: len(mirror.warnings()) == 2, "the second warning")
+    missed, dropped = mirror.warnings()
+    assert "missed changes" in missed and "dropped" in dropped
+
+
 def test_keys_that_do_not_fit_are_read_from_the_cluster(db: Client, mirrors: Mirrors) -> None:
     growing = mirrors.open(db, SMALL)
     count = sum(fill(db, MIB, b"%d" % part) for part in range(5))
@@ -273,6 +286,16 @@ def test_a_process_may_fork_and_close_during_a_copy(
                 await_local(mirror, "small", "v")
             await_local(mirror, "small", "v")
             assert not mirror.warnings()
+
+
+def test_a_mirror_on_a_slow_link_says_that_the_writes_outpace_it(
+        distant: Client, proxy: TcpProxy, mirrors: Mirrors) -> None:
+    mirror = mirrors.open(proxy.address, "mirror=1s")
+    proxy.bytes_per_second = MIB
+    for part in range(12):
+        distant.commit(*(put(b"%d/%d" % (part, number), os.urandom(KIB)) for number in range(1000)))
+    until(lambda: any("faster than they reach it" in each for each in mirror.warnings()), "the warning")
+    assert mirror.get("small") == "v"
 
 
 def test_an_interrupt_ends_an_open_during_its_copy(distant: Client, proxy: TcpProxy) -> None:

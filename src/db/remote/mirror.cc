@@ -118,6 +118,11 @@ CallStart Mirror::BeginCall() {
   return start;
 }
 
+bool Mirror::IsOutpaced() {
+  const SharedMirrorState state = has_backlog_ ? NewestState() : nullptr;
+  return state != nullptr && !IsWithinLag(*state, clock_.Now());
+}
+
 // Revisions say nothing across copies, because a restore may lie between them. The read that first
 // confirms a copy covers all calls that had ended when the copy began.
 bool Mirror::IsOfThisCopy(const CallStart& start) const {
@@ -133,15 +138,21 @@ void Mirror::NoteRead(const CallStart& start, bool has_asked, const ReadResponse
   if (!has_asked || !IsOfThisCopy(start)) {
     return Doubt();
   }
-  PublishAfter(copy_->TakeAnswer(start, response, clock_.Now()));
+  TakeAnswer(start, response);
   RaiseSeenRevision(response.point.revision);
 }
 
 void Mirror::NoteAnswer(const CallStart& start, const ReadResponse& response) {
   const MutexLock lock(mutex_);
   if (IsOfThisCopy(start)) {
-    PublishAfter(copy_->TakeAnswer(start, response, clock_.Now()));
+    TakeAnswer(start, response);
   }
+}
+
+void Mirror::TakeAnswer(const CallStart& start, const ReadResponse& response) {
+  has_backlog_ =
+      response.changes && response.changes->has_more && !response.changes->changes.empty();
+  PublishAfter(copy_->TakeAnswer(start, response, clock_.Now()));
 }
 
 // A commit follows all that the copy had at its start. Any other revision is from a malformed

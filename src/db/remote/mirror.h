@@ -24,6 +24,7 @@
 #include "base/striped.h"
 #include "base/striped_counters.h"
 #include "db/remote/mirror_copy.h"
+#include "db/remote/mirror_loans.h"
 #include "db/remote/mirror_state.h"
 #include "db/write/key_set.h"
 #include "firn/statistics.h"
@@ -57,10 +58,14 @@ class Mirror {
   // Whether the cluster has confirmed this copy, and so the user's permission, within the lag.
   bool IsConfirmed(std::uint64_t copy);
   void CountRead(Place place) { reads_.Add(place); }
+  MirrorLoans& loans() { return loans_; }
 
   // The handle's calls to the cluster.
 
   CallStart BeginCall();
+  // Whether the copy is beyond its lag, and lacks more changes than a response can bring. To ask
+  // for them would then only slow a caller's read down.
+  bool IsOutpaced();
   // `has_asked`: the read has asked for the changes after the start's position.
   void NoteRead(const CallStart& start, bool has_asked, const ReadResponse& response)
       FIRN_EXCLUDES(mutex_);
@@ -104,6 +109,7 @@ class Mirror {
   bool IsWithinLag(const MirrorState& state, std::chrono::nanoseconds now) const;
   bool IsReadable(const MirrorState& state, std::chrono::nanoseconds now) const;
   bool IsOfThisCopy(const CallStart& start) const FIRN_REQUIRES(mutex_);
+  void TakeAnswer(const CallStart& start, const ReadResponse& response) FIRN_REQUIRES(mutex_);
   void RaiseSeenRevision(std::uint64_t revision) FIRN_REQUIRES(mutex_);
   void NoteUnseenWrites(const CommitRequest& request, std::uint64_t revision) FIRN_REQUIRES(mutex_);
   // Ends the copy if the change has failed.
@@ -119,6 +125,8 @@ class Mirror {
   std::atomic<std::uint64_t> seen_revision_{0};  // Changes under mutex_.
   std::atomic<std::uint64_t> doubts_{0};
   std::atomic<std::uint64_t> copies_{0};
+  std::atomic<bool> has_backlog_{false};  // By the last answer.
+  MirrorLoans loans_;
 
   Mutex state_mutex_;  // Readers take only this one, so they never wait for a write to the store.
   SharedMirrorState state_ FIRN_GUARDED_BY(state_mutex_);

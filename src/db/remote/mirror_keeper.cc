@@ -35,10 +35,10 @@ bool IsTransient(const Error& error) {
 
 // A copy is the most expensive thing that a mirror asks of the cluster, and many mirrors fail
 // together. Keys that did not fit the budget will hardly fit soon.
-milliseconds DelayBeforeCopy(const Error& error, std::int64_t failed_copies) {
+milliseconds DelayBeforeCopy(bool is_too_large, std::int64_t failed_copies) {
   constexpr ExponentialBackoff kUsual{milliseconds(100), std::chrono::seconds(30)};
   constexpr ExponentialBackoff kTooLarge{std::chrono::minutes(1), std::chrono::hours(1)};
-  return (error.code == ErrorCode::kNoSpace ? kTooLarge : kUsual).Delay(failed_copies);
+  return (is_too_large ? kTooLarge : kUsual).Delay(failed_copies);
 }
 
 // The member's advice is for programs that keep their own copy.
@@ -53,9 +53,36 @@ Error Explained(Error error) {
   if (error.code == ErrorCode::kUnsupported) {
     error.context += "; a mirror needs Firn 0.6 or later on all members";
   } else if (error.code == ErrorCode::kInvalidArgument) {
-    error.context += "; a mirror reads all its keys: grant that, or narrow it with mirror_prefix";
+    error.context +=
+        "; if the user may read only some keys of the mirror, narrow it with mirror_prefix";
   }
   return error;
+}
+
+Error PinnedByScan() {
+  return {ErrorCode::kNoSpace,
+          "an unfinished scan keeps overwritten keys, which fill the mirror's memory: finish or "
+          "close the scan, or raise mirror_memory in the URL"};
+}
+
+Error Behind(milliseconds lag, bool is_outpaced) {
+  return {ErrorCode::kUnavailable,
+          is_outpaced ? "changes are made faster than they reach it; if that lasts, set "
+                        "mirror_prefix, or remove the mirror"
+                      : "the cluster has not confirmed the copy within its lag of " +
+                            std::to_string(lag.count()) +
+                            " ms: check the cluster and the network, or choose a longer lag"};
+}
+
+// One cause has the same words each time, apart from a member's address and numbers. An outage has
+// many wordings.
+std::pair<ErrorCode, std::string> CauseOf(const Error& error, bool is_outage) {
+  std::string words = is_outage ? "" : error.context;
+  if (const std::size_t space = words.find(' '); space != std::string::npos && space > 0) {
+    words.erase(0, words[space - 1] == ':' ? space : 0);
+  }
+  std::erase_if(words, [](char c) { return c >= '0' && c <= '9'; });
+  return {error.code, std::move(words)};
 }
 
 }  // namespace
@@ -137,6 +164,9 @@ MirrorStatus MirrorKeeper::GetStatus() {
 
 void MirrorKeeper::Run() {
   const nanoseconds now = scheduler_->clock().Now();
+  if (std::exchange(ran_at_, now) < now - 2 * interval_) {
+    awake_since_ = now;
+  }
   if (const Result<void> stepped = Step(now); !stepped) {
     GiveUpCopy(Explained(stepped.error()), now);
   }
@@ -144,7 +174,8 @@ void MirrorKeeper::Run() {
 
 Result<void> MirrorKeeper::Step(nanoseconds now) {
   if (store_ == nullptr) {
-    return now >= copy_at_ ? BeginLoad() : Result<void>();
+    awaits_scans_ = awaits_scans_ && mirror_.loans().HasScanBefore(UINT64_MAX);
+    return now >= copy_at_ && !awaits_scans_ ? BeginLoad() : Result<void>();
   }
   if (load_) {
     FIRN_TRY(ContinueLoad());
@@ -154,7 +185,24 @@ Result<void> MirrorKeeper::Step(nanoseconds now) {
     FIRN_TRY(Ask(now));
     FIRN_TRY(mirror_.CheckCopy());
   }
-  return store_->MakeRoom([this] { mirror_.ReleaseOldStates(); });
+  return MakeRoom();
+}
+
+// A scan cannot give its state back. It also keeps the whole store, so the next copy waits for it.
+Result<void> MirrorKeeper::MakeRoom() {
+  bool is_pinned = false;
+  const Result<void> room = store_->MakeRoom([&] {
+    ReleaseStates();
+    is_pinned = !load_ && mirror_.loans().HasScanBefore(mirror_.GetStatus().sequence);
+  });
+  awaits_scans_ = is_pinned && !room && room.error().code == ErrorCode::kNoSpace;
+  return awaits_scans_ ? PinnedByScan() : room;
+}
+
+// Snapshots and transactions then read from the cluster.
+void MirrorKeeper::ReleaseStates() {
+  mirror_.ReleaseOldStates();
+  mirror_.loans().Recall();
 }
 
 Result<void> MirrorKeeper::Send(std::unique_ptr<Call> call) {
@@ -285,11 +333,11 @@ Result<void> MirrorKeeper::Ask(nanoseconds now) {
   }
   ask_at_ = now + interval_ * 3 / 4;
   mirror_.ReleaseOldStates();
-  if (mirror_.GetStatus().state == MirrorStatus::State::kBehind) {
-    WarnOnce({ErrorCode::kUnavailable,
-              "the cluster has not confirmed the copy within its lag of " +
-                  std::to_string(setup_.lag.count()) +
-                  " ms: check the cluster and the network, or choose a longer lag"});
+  // A process that was paused has yet to ask.
+  if (mirror_.GetStatus().state == MirrorStatus::State::kBehind &&
+      now - awake_since_ >= setup_.lag) {
+    const bool is_outpaced = mirror_.IsOutpaced();
+    WarnOnce(Behind(setup_.lag, is_outpaced), /*is_outage=*/!is_outpaced);
   }
   if (call_ != nullptr) {
     return {};
@@ -312,10 +360,12 @@ Result<void> MirrorKeeper::Tolerate(const Error& error) {
 // The delays start anew after a copy that has lasted.
 void MirrorKeeper::GiveUpCopy(const Error& error, nanoseconds now) {
   constexpr std::chrono::seconds kLastingCopy{30};
+  const bool had_copy = copied_at_ != nanoseconds::max();
   if (std::exchange(copied_at_, nanoseconds::max()) <= now - kLastingCopy) {
     failed_copies_ = 0;
   }
-  copy_at_ = now + EqualJitter(DelayBeforeCopy(error, failed_copies_++), random_);
+  const bool is_too_large = error.code == ErrorCode::kNoSpace && !awaits_scans_;
+  copy_at_ = now + EqualJitter(DelayBeforeCopy(is_too_large, failed_copies_++), random_);
   const bool fails_open = error.code == ErrorCode::kInvalidArgument;
   bool is_opening = false;
   {
@@ -323,8 +373,11 @@ void MirrorKeeper::GiveUpCopy(const Error& error, nanoseconds now) {
     is_opening = !first_copy_;
   }
   mirror_.EndCopy(error);
-  if (!fails_open || !is_opening) {
-    WarnOnce(error);
+  // The next attempt meets the cause of a loss again, but in other words.
+  const bool is_repeated =
+      !had_copy && std::ranges::count(reported_, error.code, &Cause::first) > 0;
+  if ((!fails_open || !is_opening) && !is_repeated) {
+    WarnOnce(error, /*is_outage=*/error.code == ErrorCode::kUnavailable);
   }
   DropCopy(error);
 }
@@ -340,13 +393,15 @@ void MirrorKeeper::DropCopy(const Error& error) {
     shown_store_ = nullptr;
     error_.reset();
   }
-  mirror_.ReleaseOldStates();
+  ReleaseStates();
   store_ = nullptr;
   EndFirstCopy(error.code == ErrorCode::kInvalidArgument ? error : Result<void>());
 }
 
-void MirrorKeeper::WarnOnce(const Error& cause) {
-  if (!on_event_ || is_stopped_ || !reported_.insert(cause.code).second) {
+void MirrorKeeper::WarnOnce(const Error& cause, bool is_outage) {
+  constexpr std::size_t kCausesMax = 32;
+  if (!on_event_ || is_stopped_ || reported_.size() == kCausesMax ||
+      !reported_.insert(CauseOf(cause, is_outage)).second) {
     return;
   }
   const Keyspaces::Reference& keyspace = setup_.keys.keyspace;

@@ -14,6 +14,8 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
+#include <utility>
 
 #include "base/mutex.h"
 #include "base/random.h"
@@ -53,6 +55,7 @@ class MirrorKeeper {
   MirrorStatus GetStatus() FIRN_EXCLUDES(mutex_);
 
  private:
+  using Cause = std::pair<ErrorCode, std::string>;
   struct Call {
     CallStart start{};
     ReadRequest request{};
@@ -77,12 +80,14 @@ class MirrorKeeper {
   Result<void> StorePage(const ReadResponse& page);
   Result<void> TakeChanges(std::chrono::nanoseconds now);
   Result<void> Ask(std::chrono::nanoseconds now);
+  Result<void> MakeRoom();
+  void ReleaseStates();
   // Returns the error unless the copy can outlast it.
   Result<void> Tolerate(const Error& error) FIRN_EXCLUDES(mutex_);
   void GiveUpCopy(const Error& error, std::chrono::nanoseconds now) FIRN_EXCLUDES(mutex_);
   void DropCopy(const Error& error) FIRN_EXCLUDES(mutex_);
   void EndFirstCopy(const Result<void>& outcome) FIRN_EXCLUDES(mutex_);
-  void WarnOnce(const Error& cause);
+  void WarnOnce(const Error& cause, bool is_outage);
   std::function<void()> Waker() const;
 
   Connection& connection_;
@@ -105,8 +110,11 @@ class MirrorKeeper {
   std::chrono::nanoseconds ask_at_ = std::chrono::nanoseconds::min();
   std::chrono::nanoseconds follow_at_ = std::chrono::nanoseconds::min();
   std::chrono::nanoseconds copied_at_ = std::chrono::nanoseconds::max();
+  std::chrono::nanoseconds ran_at_ = std::chrono::nanoseconds::min();
+  std::chrono::nanoseconds awake_since_{0};  // The task has run on time since then.
   std::int64_t failed_copies_ = 0;
-  std::set<ErrorCode> reported_;
+  bool awaits_scans_ = false;
+  std::set<Cause> reported_;
 
   Mutex mutex_;
   ConditionVariable first_copy_ended_;

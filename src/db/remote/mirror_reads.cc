@@ -15,11 +15,16 @@
 namespace firn::remote {
 namespace {
 
+// A page is a copy, and an event loop may be waiting. Unlike a member's, it costs no round trip.
+constexpr std::size_t kLocalPageBytesMax = 256 << 10;
+
 // Collects the bytes of a response in one buffer, which may move until the last query has run.
 class LocalResponse {
  public:
   LocalResponse(const MirrorRows& rows, const ExpiryRule& rule, std::size_t page_bytes)
-      : rows_(rows), rule_(rule), page_bytes_(page_bytes != 0 ? page_bytes : SIZE_MAX) {}
+      : rows_(rows),
+        rule_(rule),
+        page_bytes_(std::min(page_bytes != 0 ? page_bytes : SIZE_MAX, kLocalPageBytesMax)) {}
 
   // Returns false at a key whose expiry is in doubt.
   Result<bool> Run(const Query& query) {

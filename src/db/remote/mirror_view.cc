@@ -31,7 +31,8 @@ bool MirrorView::Covers(const ReadRequest& request) const {
 
 bool MirrorView::MayServe(const ReadRequest& request) const {
   const MutexLock lock(mutex_);
-  return state_ != nullptr && Covers(request) && mirror_.IsConfirmed(state_->copy);
+  const SharedMirrorState state = loan_ != nullptr ? loan_->state() : state_;
+  return state != nullptr && Covers(request) && mirror_.IsConfirmed(state->copy);
 }
 
 // The reads of a snapshot may run side by side, so they do not hold the mutex.
@@ -43,7 +44,7 @@ Result<LocalRead> MirrorView::Read(const ReadRequest& request) {
     if (source_ != Source::kCluster) {
       return source_ == Source::kLatest ? ReadLatest(request) : ReadTentatively(request);
     }
-    state = state_;
+    state = loan_ != nullptr ? loan_->state() : nullptr;
     rule = rule_;
   }
   if (state == nullptr || !Covers(request) || !mirror_.IsConfirmed(state->copy)) {
@@ -53,11 +54,15 @@ Result<LocalRead> MirrorView::Read(const ReadRequest& request) {
 }
 
 // No member keeps this state, so later pages cannot ask about an expiry. They go by the cluster's
-// clock at the first read.
+// clock when the state was confirmed. A key that is due after that may have been renewed.
 Result<LocalRead> MirrorView::ReadLatest(const ReadRequest& request) {
-  if (state_ != nullptr) {
+  if (loan_ != nullptr) {
     FIRN_CHECK(Covers(request));
-    return ReadFromRows(*state_->rows, request, rule_, nullptr);
+    if (const Result<void> copy = mirror_.CheckCopy();
+        !copy && copy.error().code == ErrorCode::kInvalidArgument) {
+      return copy.error();  // The user has lost the access.
+    }
+    return ReadFromRows(*loan_->state()->rows, request, rule_, nullptr);
   }
   source_ = Source::kCluster;
   SharedMirrorState state =
@@ -70,8 +75,8 @@ Result<LocalRead> MirrorView::ReadLatest(const ReadRequest& request) {
   FIRN_TRY_ASSIGN(LocalRead response, ReadFromRows(*state->rows, request, first, nullptr));
   if (response) {
     source_ = Source::kLatest;
-    rule_ = {.hidden_up_to_ms = state->ClockMin(now)};
-    state_ = std::move(state);
+    rule_ = {.hidden_up_to_ms = state->ClockMin(state->confirmed.asked_at)};
+    loan_ = mirror_.loans().Lend(std::move(state), MirrorLoan::Terms::kUntilReturned);
   }
   return response;
 }
@@ -112,7 +117,9 @@ bool MirrorView::MoveTo(const ReadResponse& opened) {
     return false;
   }
   source_ = Source::kCluster;
-  state_ = std::move(state);
+  state_ = nullptr;
+  loan_ = state != nullptr ? mirror_.loans().Lend(std::move(state), MirrorLoan::Terms::kRecallable)
+                           : nullptr;
   rule_ = {.hidden_up_to_ms = opened.point.time_ms, .doubted_up_to_ms = opened.clock_max_ms};
   served_ = {};
   return true;

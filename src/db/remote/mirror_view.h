@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "base/mutex.h"
@@ -51,7 +52,8 @@ class MirrorView {
   Mirror& mirror_;
   mutable Mutex mutex_;
   Source source_ FIRN_GUARDED_BY(mutex_);
-  SharedMirrorState state_ FIRN_GUARDED_BY(mutex_);
+  SharedMirrorState state_ FIRN_GUARDED_BY(mutex_);                 // Only for kTentative.
+  std::shared_ptr<const MirrorLoan> loan_ FIRN_GUARDED_BY(mutex_);  // For the other sources.
   ExpiryRule rule_ FIRN_GUARDED_BY(mutex_);
   ServedKeys served_ FIRN_GUARDED_BY(mutex_);
   KeySet unseen_ FIRN_GUARDED_BY(mutex_);  // See Mirror::TentativeState.

@@ -58,7 +58,7 @@ Task<ReadResponse> ReadAndCatchUp(Connection& connection, const ReadRequest& req
                                   Mirror& mirror) {
   const CallStart start = mirror.BeginCall();
   ReadRequest asking = request;
-  asking.changes = start.copy != 0 ? &start.position : nullptr;
+  asking.changes = start.copy != 0 && !mirror.IsOutpaced() ? &start.position : nullptr;
   Result<ReadResponse> response = co_await CallOn(connection, &Connection::Read, asking);
   if (!response && asking.changes != nullptr &&
       (response.error().code == ErrorCode::kInvalidArgument ||
