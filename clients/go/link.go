@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// One connection to one address.
+//
+// After a failure, the router replaces the link instead of letting gRPC reconnect. gRPC's own delay
+// grows to two minutes, and it never notices a connection that a firewall has forgotten.
+
+package firn
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"math"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+)
+
+// A network is what the client needs of the system. Tests replace it.
+type network struct {
+	dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	lookUp func(ctx context.Context, host string) ([]string, error)
+}
+
+func systemNetwork() network {
+	return network{dial: new(net.Dialer).DialContext, lookUp: net.DefaultResolver.LookupHost}
+}
+
+type link struct {
+	conn      *grpc.ClientConn
+	createdAt time.Time
+	heardAt   atomic.Int64 // Nanoseconds after createdAt at which bytes last arrived, or 0.
+
+	// The router's mutex guards these.
+	calls      int
+	isRetired  bool // It closes when its last call ends.
+	isProbing  bool
+	hasReplied bool
+}
+
+// newLink does not connect yet. The name is what a certificate must have, and tlsConfig may be nil.
+func newLink(n network, kind, address, name string, tlsConfig *tls.Config) (*link, error) {
+	// Fixed windows spare a scan the round trips in which gRPC would let them grow.
+	const streamWindowBytes, connectionWindowBytes = 4 << 20, 16 << 20
+	l := &link{createdAt: time.Now()}
+	security := insecure.NewCredentials()
+	if tlsConfig != nil {
+		security = credentials.NewTLS(tlsConfig)
+	}
+	dial := func(ctx context.Context, _ string) (net.Conn, error) {
+		conn, err := n.dial(ctx, kind, address)
+		if err != nil {
+			return nil, err
+		}
+		return observedConn{conn, l}, nil
+	}
+	var err error
+	l.conn, err = grpc.NewClient("passthrough:///firn",
+		grpc.WithContextDialer(dial),
+		grpc.WithAuthority(name),
+		grpc.WithTransportCredentials(security),
+		grpc.WithDisableRetry(), // A node cannot see that gRPC has repeated a write.
+		grpc.WithStaticStreamWindowSize(streamWindowBytes),
+		grpc.WithStaticConnWindowSize(connectionWindowBytes),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
+	return l, err
+}
+
+func (l *link) isSilentSince(moment time.Time) bool {
+	heardAt := time.Duration(l.heardAt.Load())
+	return heardAt == 0 || l.createdAt.Add(heardAt).Before(moment)
+}
+
+type observedConn struct {
+	net.Conn
+	link *link
+}
+
+func (c observedConn) Read(buffer []byte) (int, error) {
+	n, err := c.Conn.Read(buffer)
+	if n > 0 {
+		c.link.heardAt.Store(int64(time.Since(c.link.createdAt)) + 1)
+	}
+	return n, err
+}
+
+// loadTLS reads the URL's files into a copy of base, which may be nil. Each new link calls it, so
+// that renewed certificates need no restart.
+func loadTLS(u *clusterURL, base *tls.Config) (*tls.Config, error) {
+	config := &tls.Config{}
+	if base != nil {
+		config = base.Clone()
+	}
+	if u.caFile != "" {
+		authorities, err := os.ReadFile(u.caFile)
+		if err != nil {
+			return nil, errorf(ErrInvalid, "cannot read the URL's ca: %v", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(authorities) {
+			return nil, errorf(ErrInvalid, "%s has no certificate: name a PEM file as the URL's ca", u.caFile)
+		}
+	}
+	if u.certFile != "" {
+		certificate, err := tls.LoadX509KeyPair(u.certFile, u.keyFile)
+		if err != nil {
+			return nil, errorf(ErrInvalid, "cannot use the URL's cert and key: %v", err)
+		}
+		config.Certificates = []tls.Certificate{certificate}
+	}
+	return config, nil
+}
