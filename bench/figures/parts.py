@@ -162,10 +162,10 @@ def run_rivals(runner: Runner, sizes: Sizes, *words: object) -> Measured:
 
 
 def rivals(runner: Runner, sizes: Sizes) -> Measured:
-    needs_root = ["zones"] if os.geteuid() == 0 else []
+    needs_root = ["zones", "mirror-zones", "quadstore"] if os.geteuid() == 0 else []
     return run_rivals(runner, sizes, "--rivals", runner.install_rivals(), "--nodejs",
                       runner.nodejs_package, "--rows", "three-nodes", "one-node", "five-nodes", "tls",
-                      "libraries", "nodejs", *needs_root)
+                      "libraries", "nodejs", "mirror", *needs_root)
 
 
 def sustained(runner: Runner, sizes: Sizes) -> Measured:

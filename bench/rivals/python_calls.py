@@ -33,7 +33,8 @@ def fill_valkey(url: str, rows: dict[bytes, bytes], is_tuned: bool, is_cached: b
     if not redis.utils.HIREDIS_AVAILABLE:
         sys.exit("redis-py would parse replies in Python: install hiredis")
     # The default connection pool and timeout both slow each call down.
-    tuning = {"single_connection_client": True, "socket_timeout": None} if is_tuned else {}
+    tuning: dict[str, object] = (
+        {"single_connection_client": True, "socket_timeout": None} if is_tuned else {})
     if is_cached:
         cache = importlib.import_module("redis.cache").CacheConfig(max_size=2 * len(rows))
         tuning |= {"protocol": 3, "cache_config": cache}

@@ -133,6 +133,9 @@ def test_rivals_have_the_concurrency_of_firn():
         firn, *rivals = row.workload.values()
         if firn.command == ("firn-bench-threads",) and firn.clients == 1:
             assert row.request.split()[1:] == ["1", "1", "1"], name
+        elif firn.command == ("firn-bench-mirror",) and rivals:  # One thread reads on each side.
+            assert [rival.command for rival in rivals] == [("firn-bench-async",)], name
+            assert row.request.split()[1] == "1", name
         else:
             assert all(rival.clients == firn.clients for rival in rivals), name
             assert not row.request or all(rival.command == firn.command for rival in rivals), name
