@@ -151,11 +151,7 @@ fn open(location: &str, variant: &str) -> Result<Box<dyn Deref<Target = Database
         "callbacks" => options
             .merge_operator("", |_, _, operand| Ok(operand.to_vec()))
             .compaction_filter(|_, _, value| {
-                if value.is_empty() {
-                    FilterVerdict::Delete
-                } else {
-                    FilterVerdict::Keep
-                }
+                if value.is_empty() { FilterVerdict::Delete } else { FilterVerdict::Keep }
             }),
         _ => options,
     };
