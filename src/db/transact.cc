@@ -282,7 +282,7 @@ class RemoteAttempts final : public PlannedAttempts {
 
   Error ValidateFailure(Transaction& transaction, Error failure) override {
     const Result<void> valid = remote::RemoteTransaction::Of(transaction).ValidateFailure().Wait();
-    return valid ? std::move(failure) : valid.error();
+    return valid ? failure : valid.error();
   }
 
   bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
