@@ -27,6 +27,7 @@ const (
 type standing struct {
 	works       bool // Its last status was from the client's cluster, and its link has held since.
 	isPreferred bool // See [router.isPreferred].
+	isOverdue   bool // It has been silent since a probe that it should have answered by now.
 	knowsLeader bool
 	leads       bool // In the newest term that the client has heard of.
 	failedAt    time.Time
@@ -54,7 +55,7 @@ func compareForWrites(a, b *standing, now time.Time) int {
 		return a.failedAt.Compare(b.failedAt)
 	}
 	return cmp.Or(trueFirst(a.knowsLeader, b.knowsLeader), trueFirst(a.isPreferred, b.isPreferred),
-		trueFirst(a.leads, b.leads), cmp.Compare(a.roundTrip(), b.roundTrip()))
+		trueFirst(!a.isOverdue, !b.isOverdue), trueFirst(a.leads, b.leads), cmp.Compare(a.roundTrip(), b.roundTrip()))
 }
 
 // isClearlyNearer reports whether reads should go to the other address. A follower must ask the
@@ -62,7 +63,7 @@ func compareForWrites(a, b *standing, now time.Time) int {
 // jitter within one rack from deciding.
 func isClearlyNearer(other, usual *standing, now time.Time) bool {
 	const factor, gainMin = 3, 500 * time.Microsecond
-	return other.isPreferred && other.knowsLeader && !other.isAvoided(now) &&
+	return other.isPreferred && other.knowsLeader && !other.isOverdue && !other.isAvoided(now) &&
 		other.roundTrip() <= usual.roundTrip()/factor && usual.roundTrip()-other.roundTrip() >= gainMin
 }
 

@@ -5,6 +5,7 @@ package firn
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // These are the kinds of errors. A feature that the client or the cluster lacks fails with
@@ -67,6 +68,9 @@ func (e *Error) Unwrap() []error {
 func errorf(kind error, format string, arguments ...any) *Error {
 	return &Error{kind: kind, message: fmt.Sprintf(format, arguments...)}
 }
+
+// reasonOf returns an error's text for use in that of another.
+func reasonOf(err error) string { return strings.TrimPrefix(err.Error(), "firn: ") }
 
 func closedError() error { return errorf(ErrClosed, "the database is closed") }
 

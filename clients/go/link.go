@@ -8,6 +8,7 @@
 package firn
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -38,10 +39,10 @@ type link struct {
 	heardAt   atomic.Int64 // Nanoseconds after createdAt at which bytes last arrived, or 0.
 
 	// The router's mutex guards these.
-	calls      int
-	isRetired  bool // It closes when its last call ends.
-	isProbing  bool
-	hasReplied bool
+	calls        int
+	isRetired    bool // It closes when its last call ends.
+	hasReplied   bool
+	probingSince time.Time // Zero unless a probe is in flight.
 }
 
 // newLink does not connect yet. The name is what a certificate must have, and tlsConfig may be nil.
@@ -51,7 +52,7 @@ func newLink(n network, kind, address, name string, tlsConfig *tls.Config) (*lin
 	l := &link{createdAt: time.Now()}
 	security := insecure.NewCredentials()
 	if tlsConfig != nil {
-		security = credentials.NewTLS(tlsConfig)
+		security, name = credentials.NewTLS(tlsConfig), cmp.Or(tlsConfig.ServerName, name)
 	}
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
 		conn, err := n.dial(ctx, kind, address)
@@ -71,6 +72,8 @@ func newLink(n network, kind, address, name string, tlsConfig *tls.Config) (*lin
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 	return l, err
 }
+
+func (l *link) isProbing() bool { return !l.probingSince.IsZero() }
 
 func (l *link) isSilentSince(moment time.Time) bool {
 	heardAt := time.Duration(l.heardAt.Load())

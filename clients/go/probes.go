@@ -62,7 +62,7 @@ func (r *router) survey(now time.Time, afterFailure bool) {
 // isSurveying reports whether a first answer is outstanding, or any address is silent.
 func (r *router) isSurveying() bool {
 	for e := range r.endpoints {
-		if e.link != nil && e.link.isProbing {
+		if e.link != nil && e.link.isProbing() {
 			return true
 		}
 	}
@@ -121,7 +121,7 @@ func (r *router) addressesOf(name string) ([]string, error) {
 }
 
 func (r *router) startProbe(e *endpoint, now time.Time) {
-	if r.ctx.Err() != nil || !slices.Contains(e.host.endpoints, e) || (e.link != nil && e.link.isProbing) {
+	if r.ctx.Err() != nil || !slices.Contains(e.host.endpoints, e) || (e.link != nil && e.link.isProbing()) {
 		return
 	}
 	e.probedAt = now
@@ -137,7 +137,7 @@ func (r *router) startProbe(e *endpoint, now time.Time) {
 	if e.link.hasReplied {
 		timeout = 2 * time.Second
 	}
-	e.link.isProbing = true
+	e.link.probingSince = now
 	e.link.calls++
 	go r.probe(e, e.link, timeout)
 }
@@ -164,7 +164,7 @@ func (r *router) probe(e *endpoint, l *link, timeout time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.announce()
-	l.isProbing = false
+	l.probingSince = time.Time{}
 	l.calls--
 	r.closeIfDone(l)
 	switch {
@@ -221,7 +221,7 @@ func (r *router) noteStatus(e *endpoint, now time.Time) {
 // surveyAgain asks the others at once, because their last answers are outdated.
 func (r *router) surveyAgain(source *endpoint, now time.Time) {
 	for e := range r.endpoints {
-		if e != source && e.works {
+		if e != source {
 			e.probedAt = time.Time{}
 		}
 	}

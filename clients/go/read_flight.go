@@ -7,6 +7,7 @@ package firn
 import (
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	pb "firn.example/firn/firnv1"
@@ -53,30 +54,38 @@ func (c *client) sendReads(f *flight) {
 	}
 	defer c.router.release(a.route)
 	a.patience, _ = c.queue.depart(f, writeID{})
+	ctx := f.ctx
+	if slices.ContainsFunc(f.operations, (*operation).mayOpenSnapshot) {
+		ctx = c.ctx // Only the response names the snapshot, which must be released if its caller has left.
+	}
 	switch len(f.operations) {
 	case 0:
 	case 1:
 		a.method, a.request = pb.DatabaseService_Read_FullMethodName, f.operations[0].request
 		response := &pb.ReadResponse{}
-		if err := c.invoke(f.ctx, a, response); err != nil {
+		if err := c.invoke(ctx, a, response); err != nil {
 			c.queue.fail(f, err)
 			return
 		}
 		c.deliverReads(f, a, []*pb.ExchangeResponse_ReadOutcome{
 			{Result: &pb.ExchangeResponse_ReadOutcome_Response{Response: response}}})
 	default:
-		c.queue.fail(f, c.queue.forOperations(c.exchangeReads(f, a)))
+		c.queue.fail(f, c.queue.forOperations(c.exchangeReads(ctx, f, a)))
 	}
 }
 
+func (op *operation) mayOpenSnapshot() bool {
+	return op.request.(*pb.ReadRequest).GetOpenSnapshot() != pb.ReadRequest_OPEN_SNAPSHOT_NEVER
+}
+
 // exchangeReads returns the error of the reads that have had no outcome.
-func (c *client) exchangeReads(f *flight, a attempt) error {
+func (c *client) exchangeReads(ctx context.Context, f *flight, a attempt) error {
 	request := &pb.ExchangeRequest{Reads: make([]*pb.ReadRequest, len(f.operations))}
 	for i, op := range f.operations {
 		request.Reads[i] = op.request.(*pb.ReadRequest)
 	}
 	a.method, a.request, a.isStream = pb.DatabaseService_Exchange_FullMethodName, request, true
-	k, err := c.start(f.ctx, a)
+	k, err := c.start(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -106,11 +115,13 @@ func (c *client) deliverReads(f *flight, a attempt, outcomes []*pb.ExchangeRespo
 			c.noteFailure(a, failed, time.Now())
 			err = failed
 		}
+		op := f.operations[outcome.Index]
 		c.queue.mu.Lock()
-		isWanted := c.queue.finish(f.operations[outcome.Index], response, err)
+		isWanted := c.queue.finish(op, response, err)
 		c.queue.mu.Unlock()
 		if !isWanted && response.GetSnapshot() != nil {
-			c.updateLeases(&pb.ReadRequest{ReleaseSnapshots: [][]byte{response.Snapshot}})
+			c.updateLeases(&pb.ReadRequest{ReleaseSnapshots: [][]byte{response.Snapshot},
+				ReleaseHoldId: op.request.(*pb.ReadRequest).GetHold().GetId()})
 		}
 	}
 }

@@ -103,6 +103,8 @@ func (r *router) endpoints(yield func(*endpoint) bool) {
 func (r *router) choose(now time.Time) (usual, nearer *endpoint) {
 	for e := range r.endpoints {
 		e.isPreferred = r.isPreferred(e.host)
+		e.isOverdue = e.works && e.link.isProbing() && e.link.isSilentSince(e.link.probingSince) &&
+			now.Sub(e.link.probingSince) >= suspicionTime+e.roundTrip()
 		if e.works && (usual == nil || compareForWrites(&e.standing, &usual.standing, now) < 0) {
 			usual = e
 		}
@@ -135,11 +137,12 @@ func (r *router) pick(ctx context.Context, isRead bool) (route, error) {
 		if !hasSurveyed || r.isSurveying() {
 			r.survey(now, true)
 		}
-		isSurveying, changed := r.isSurveying(), r.changed
-		r.mu.Unlock()
-		if !isSurveying {
-			return route{}, r.outage()
+		if !r.isSurveying() {
+			defer r.mu.Unlock()
+			return route{}, r.describeOutage()
 		}
+		changed := r.changed
+		r.mu.Unlock()
 		select {
 		case <-changed:
 		case <-time.After(probeInterval): // One address may stay silent, while another returns.
@@ -155,6 +158,10 @@ func (r *router) pick(ctx context.Context, isRead bool) (route, error) {
 func (r *router) outage() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return r.describeOutage()
+}
+
+func (r *router) describeOutage() error {
 	if r.ctx.Err() != nil {
 		return closedError()
 	}

@@ -69,7 +69,7 @@ func (db *DB) Settle(ctx context.Context, writeID string) (Outcome, error) {
 	if err == nil {
 		err = results.at(max(id.index, 0))
 	} else if asFailure(err) == nil && err != errForgotten {
-		unknown := errorf(ErrUnknownOutcome, "cannot settle write %v yet: %v", id, err)
+		unknown := errorf(ErrUnknownOutcome, "cannot settle write %v yet: %s", id, reasonOf(err))
 		unknown.WriteID, unknown.also = writeID, ctx.Err()
 		return Forgotten, unknown
 	}
@@ -205,7 +205,7 @@ func (u *unsettledWrites) wait(ctx context.Context, h *history) error {
 			h.last = &failure{code: codes.Unavailable,
 				message: fmt.Sprintf("the call waits for the outcome of write %v", id)}
 			if u.problem != nil {
-				h.last.message += ": " + u.problem.Error()
+				h.last.message += ": " + reasonOf(u.problem)
 			}
 			return ctx.Err()
 		}

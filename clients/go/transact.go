@@ -39,7 +39,7 @@ func (k *Keyspace) Transact(ctx context.Context, body func(tx *Tx) error) error 
 				return errorf(ErrConflict, "the transaction keeps conflicting, even with other writers held "+
 					"back: its function must not wait for a write to the keys that it reads")
 			}
-		case tx.view.wasLost() && losses < lostSnapshotsMax:
+		case tx.view.wasLost() && losses < lostSnapshotsMax && !errors.Is(err, ErrUnknownOutcome):
 			losses++
 		default:
 			return err

@@ -12,6 +12,7 @@ type txScan struct {
 	writes   *ownWrites
 	yield    func(Entry, error) bool
 	yielded  int
+	scanned  *scannedRange // The current part. It is nil if the transaction has deleted that.
 }
 
 // run reads no stored key that the transaction has deleted by a range delete.
@@ -19,6 +20,7 @@ func (s *txScan) run(ctx context.Context, keys Range) {
 	for goesOn := s.settings.limit > 0; goesOn && !keys.isEmpty(); {
 		part, rest, isDeleted := s.writes.nextPart(keys, s.settings.isReverse)
 		if keys = rest; isDeleted {
+			s.scanned = nil
 			goesOn = s.emitOwn(part)
 		} else {
 			goesOn = s.merge(ctx, part)
@@ -28,15 +30,11 @@ func (s *txScan) run(ctx context.Context, keys Range) {
 
 // merge and the methods below return whether the scan goes on.
 func (s *txScan) merge(ctx context.Context, part Range) bool {
-	tx, scanned := s.tx, &scannedRange{wanted: part}
-	visit := func(visited Range, count uint64) {
-		tx.mu.Lock()
-		defer tx.mu.Unlock()
-		scanned.visited, scanned.count = visited, scanned.count+count
-	}
+	tx := s.tx
+	s.scanned = &scannedRange{wanted: part}
 	tx.mu.Lock()
 	used := tx.space()
-	used.scans = append(used.scans, scanned)
+	used.scans = append(used.scans, s.scanned)
 	tx.mu.Unlock()
 
 	settings := s.settings
@@ -49,15 +47,14 @@ func (s *txScan) merge(ctx context.Context, part Range) bool {
 		}
 		var passed Range // The keys between this stored one and the last.
 		if settings.isReverse {
-			visit(part.From(entry.Key), 1)
 			passed, rest = rest.After(entry.Key), rest.Before(entry.Key)
 		} else {
-			visit(part.Before(entry.Key+"\x00"), 1)
 			passed, rest = rest.Before(entry.Key), rest.After(entry.Key)
 		}
 		if !s.emitOwn(passed) {
 			return false
 		}
+		s.visitThrough(entry.Key, 1)
 		if write := s.writes.find(entry.Key); write != nil {
 			if entry = write.applyTo(entry); entry.Value == nil {
 				continue
@@ -67,8 +64,27 @@ func (s *txScan) merge(ctx context.Context, part Range) bool {
 			return false
 		}
 	}
-	visit(part, 0)
-	return s.emitOwn(rest)
+	if !s.emitOwn(rest) {
+		return false
+	}
+	s.visit(part, 0)
+	return true
+}
+
+func (s *txScan) visit(visited Range, newKeys uint64) {
+	s.tx.mu.Lock()
+	defer s.tx.mu.Unlock()
+	s.scanned.visited, s.scanned.count = visited, s.scanned.count+newKeys
+}
+
+func (s *txScan) visitThrough(key string, newKeys uint64) {
+	switch {
+	case s.scanned == nil:
+	case s.settings.isReverse:
+		s.visit(s.scanned.wanted.From(key), newKeys)
+	default:
+		s.visit(s.scanned.wanted.Before(key+"\x00"), newKeys)
+	}
 }
 
 // emitOwn is for a range without stored keys.
@@ -78,6 +94,7 @@ func (s *txScan) emitOwn(keys Range) bool {
 		if write == nil {
 			return true
 		}
+		s.visitThrough(key, 0)
 		if entry := write.applyTo(Entry{Key: key}); entry.Value != nil && !s.emit(entry) {
 			return false
 		}

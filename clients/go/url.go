@@ -173,7 +173,7 @@ func (u *clusterURL) setParameter(name, encoded string) error {
 				`and separate parameters with "&"`)
 		}
 	case "timeout":
-		if u.timeout, isValid = parseDuration(value); !isValid || u.timeout == 0 {
+		if u.timeout, isValid = parseDuration(value); !isValid || u.timeout < time.Millisecond {
 			return invalidURL("the timeout is not between 1ms and 365d: use a value like 500ms or 10s")
 		}
 	case "open_timeout":

@@ -61,10 +61,10 @@ func (c *client) sendWrites(f *flight) {
 		c.queue.fail(f, err)
 		return
 	}
-	defer c.sessions.release(id)
 	patience, bytes := c.queue.depart(f, id)
 	if len(f.operations) == 0 {
 		c.router.release(a.route)
+		c.sessions.release(id)
 		return
 	}
 	id = f.operations[0].id
@@ -81,6 +81,11 @@ func (c *client) sendWrites(f *flight) {
 
 	c.queue.mu.Lock()
 	defer c.queue.mu.Unlock()
+	// The first caller to return may close the database, which closes only an unused session.
+	if err != nil && asFailure(err) == nil {
+		c.sessions.publish(id)
+	}
+	c.sessions.release(id)
 	for i, op := range f.operations {
 		result := err
 		if err == nil {
@@ -88,9 +93,8 @@ func (c *client) sendWrites(f *flight) {
 		}
 		outcome := outcomeOf(result)
 		if outcome == Forgotten {
-			c.sessions.publish(id)
 			c.unsettled.add(op.id)
-			result = unknownOutcomeError(op.id, result.Error())
+			result = unknownOutcomeError(op.id, reasonOf(c.orClosed(result)))
 		}
 		c.queue.finish(op, nil, result)
 		c.unsettled.resolve(op.id, outcome)
