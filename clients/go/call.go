@@ -72,6 +72,9 @@ func (c *client) start(ctx context.Context, a attempt) (*call, error) {
 	if a.token != "" {
 		headers["token"] = []string{a.token}
 	}
+	if a.route.expectsLeader {
+		headers["firn-forward"] = []string{"no"}
+	}
 	k := &call{attempt: a, client: c}
 	k.ctx, k.cancel = context.WithCancelCause(metadata.NewOutgoingContext(ctx, headers))
 	k.beginWait()

@@ -120,8 +120,20 @@ func (r *router) addressesOf(name string) ([]string, error) {
 	return addresses, err
 }
 
+// isRedundant reports whether the URL has the same address under another name. The advertised name
+// is used only if that one has failed, perhaps because the certificate lacks it.
+func (r *router) isRedundant(e *endpoint) bool {
+	for named := range r.endpoints {
+		if named.host.isNamed && named.address == e.address && (named.works || named.missedAt.IsZero()) {
+			return !e.host.isNamed && !e.works
+		}
+	}
+	return false
+}
+
 func (r *router) startProbe(e *endpoint, now time.Time) {
-	if r.ctx.Err() != nil || !slices.Contains(e.host.endpoints, e) || (e.link != nil && e.link.isProbing()) {
+	if r.ctx.Err() != nil || !slices.Contains(e.host.endpoints, e) || r.isRedundant(e) ||
+		(e.link != nil && e.link.isProbing()) {
 		return
 	}
 	e.probedAt = now
@@ -232,7 +244,7 @@ func (r *router) surveyAgain(source *endpoint, now time.Time) {
 // that was just removed may be the last one that the client knows, so each list adds.
 func (r *router) noteMembers(e *endpoint) bool {
 	members, isDirect := otherMembers(e.status, e.host.name, e.address)
-	r.isDirect = r.isDirect || (isDirect && e.host.isNamed)
+	e.isDirect, r.isDirect = isDirect, r.isDirect || (isDirect && e.host.isNamed)
 	if e.leads {
 		r.hosts = slices.DeleteFunc(r.hosts, func(h *host) bool {
 			isGone := !h.isNamed && !slices.ContainsFunc(e.status.Members,

@@ -92,16 +92,6 @@ func (r Range) span(keyspace *pb.KeyspaceId) *pb.Span {
 	return &pb.Span{Keyspace: keyspace, Keys: &pb.Span_Range{Range: r.message()}}
 }
 
-func rangeOfSpan(span *pb.Span) Range {
-	switch keys := span.Keys.(type) {
-	case *pb.Span_Key:
-		return Only(string(keys.Key))
-	case *pb.Span_Prefix:
-		return Prefix(string(keys.Prefix))
-	}
-	return rangeOf(span.GetRange())
-}
-
 func keySpan(keyspace *pb.KeyspaceId, key string) *pb.Span {
 	return &pb.Span{Keyspace: keyspace, Keys: &pb.Span_Key{Key: []byte(key)}}
 }

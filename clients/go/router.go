@@ -4,7 +4,7 @@
 //
 // An address gets calls only while it works, which a probe has shown: a GetStatus for which no call
 // waits. So no call is spent on a dead or hidden member, and no secret goes to a stranger's port.
-// The client never refuses forwarding, so it needs only one working address, whichever member that is.
+// Members forward writes, so the client needs only one working address, whichever member that is.
 
 package firn
 
@@ -41,6 +41,7 @@ type endpoint struct {
 	missedAt time.Time             // When a probe last ended without finding the client's cluster.
 	status   *pb.GetStatusResponse // From the last probe. Nil if that has failed.
 	problem  string                // Why it does not work.
+	isDirect bool                  // The member advertises this address, so no balancer is in between.
 	isWrong  bool                  // No retry cures the problem.
 }
 
@@ -50,6 +51,9 @@ type route struct {
 	link     *link
 	cluster  uint64
 	term     uint64
+	// The member must not forward the write. Its refusal is the only prompt news that the leadership
+	// has moved, perhaps to members that the client has not heard of yet.
+	expectsLeader bool
 }
 
 type router struct {
@@ -130,7 +134,7 @@ func (r *router) pick(ctx context.Context, isRead bool) (route, error) {
 			}
 			r.refresh(e, now)
 			e.link.calls++
-			rt := route{e, e.link, r.cluster, r.term}
+			rt := route{e, e.link, r.cluster, r.term, !isRead && e.leads && e.isDirect}
 			r.mu.Unlock()
 			return rt, nil
 		}
@@ -218,7 +222,14 @@ func (r *router) noteFailure(rt route, f *failure, sentAt time.Time) {
 	defer r.mu.Unlock()
 	now, e := time.Now(), rt.endpoint
 	if rt.term == r.term {
-		e.failedAt = now
+		for each := range r.endpoints { // A member may have several addresses.
+			if each == e || (each.status != nil && each.status.NodeId == e.status.GetNodeId()) {
+				each.failedAt = now
+			}
+		}
+		if f.reason == pb.ErrorDetail_NOT_LEADER {
+			e.leads, e.probedAt = false, time.Time{}
+		}
 	}
 	if isBroken && e.link == rt.link {
 		e.problem, e.probedAt = f.message, time.Time{}
