@@ -41,6 +41,8 @@ func Open(t testing.TB) *firn.DB {
 // Start starts an empty server on the loopback interface, and returns its URL. It passes the
 // arguments on to "firn serve", as in Start(t, "--value-max", "1MiB"). The server and its data end
 // with the test. If the test fails, its output has the server's log.
+//
+// If the arguments turn TLS on, change the URL's scheme to firns.
 func Start(t testing.TB, arguments ...string) string {
 	t.Helper()
 	folder := t.TempDir()
@@ -82,6 +84,9 @@ func Start(t testing.TB, arguments ...string) string {
 	for timeout := time.After(time.Minute); ; {
 		var addresses struct{ Client string }
 		if text, err := os.ReadFile(readyFile); err == nil && json.Unmarshal(text, &addresses) == nil {
+			if socket, isUnix := strings.CutPrefix(addresses.Client, "unix://"); isUnix {
+				return "firn+unix://" + socket
+			}
 			return "firn://" + addresses.Client
 		}
 		select {

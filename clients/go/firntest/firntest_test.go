@@ -20,3 +20,5 @@ func TestEachServerIsEmptyWhateverTheEnvironmentSays(t *testing.T) {
 		t.Fatalf("the second server has the first one's key: %v", err)
 	}
 }
+
+func TestExamplePasses(t *testing.T) { checkVisitsAreCounted(t) }
