@@ -299,6 +299,9 @@ func TestDatabaseBehavesLikeSortedMaps(t *testing.T) {
 			for range 20 {
 				snapshot, err := db.Snapshot(t.Context())
 				must(t, err)
+				if revision, err := db.Revision(t.Context()); revision != snapshot.Revision() {
+					t.Fatalf("the revision is %d and %v, but %d in the snapshot", revision, err, snapshot.Revision())
+				}
 				earlier := maps.Clone(m.stored)
 				for range 10 {
 					write, space := m.anyWrite(), m.anySpace()

@@ -88,6 +88,20 @@ func TestTransactionsFinishUnderHeavyContention(t *testing.T) {
 	waitForMetrics(t, "firn_open_snapshots 0", `firn_holds{state="granted"} 0`, "firn_held_writes 0")
 }
 
+// writeUnlessHeld starts to add 100 to the key, and returns ifHeld once that waits for a hold.
+func writeUnlessHeld(t *testing.T, db *firn.DB, key string, writers *sync.WaitGroup, ifHeld error) error {
+	written, isHeld := make(chan error, 1), false
+	writers.Go(func() { written <- db.Add(t.Context(), key, 100) })
+	waitFor(t, "the writer", func() bool {
+		isHeld = hasMetrics(t, "firn_held_writes 1")
+		return isHeld || len(written) > 0
+	})
+	if isHeld {
+		return ifHeld
+	}
+	return <-written
+}
+
 func TestThirdAttemptHoldsOtherWritersBackUntilItEnds(t *testing.T) {
 	t.Parallel()
 	db := firntest.Open(t)
@@ -99,17 +113,7 @@ func TestThirdAttemptHoldsOtherWritersBackUntilItEnds(t *testing.T) {
 				return errors.New("no hold has kept the writer back")
 			}
 			must(t, increment(t.Context(), tx, key))
-			written := make(chan error, 1)
-			writers.Go(func() { written <- db.Add(t.Context(), key, 100) })
-			isHeld := false
-			waitFor(t, "the writer", func() bool {
-				isHeld = hasMetrics(t, "firn_held_writes 1")
-				return isHeld || len(written) > 0
-			})
-			if isHeld {
-				return result
-			}
-			return <-written
+			return writeUnlessHeld(t, db, key, &writers, result)
 		})
 		writers.Wait()
 		if err != result || runs < 3 {
@@ -226,5 +230,70 @@ func TestTransactionMeetsKeyspacesThatComeAndGo(t *testing.T) {
 	for i, want := range []error{firn.ErrConflict, firn.ErrConflict, firn.ErrNoKeyspace} {
 		wantError(t, txs[i].Commit(ctx), want)
 		wantError(t, txs[i].Commit(ctx), firn.ErrClosed)
+	}
+}
+
+func TestTransactionsWithManyOrChangingKeysFinishBesideABusyWriter(t *testing.T) {
+	t.Parallel()
+	db, ctx := firntest.Open(t), t.Context()
+	manyKeys := make([]string, 3000) // A hold cannot name them all.
+	for i := range manyKeys {
+		manyKeys[i] = fmt.Sprint("many/", i)
+	}
+	for name, keysOf := range map[string]func(run int) []string{
+		"many":     func(int) []string { return manyKeys },
+		"changing": func(run int) []string { return []string{fmt.Sprint("changing/", run)} },
+	} {
+		var writers sync.WaitGroup
+		runs := 0
+		must(t, db.Transact(ctx, func(tx *firn.Tx) error {
+			if runs++; runs > 20 {
+				return errors.New("no hold has kept the writer back")
+			}
+			keys := keysOf(runs)
+			must(t, errorOf(tx.MultiGet(ctx, keys...)))
+			tx.Put(name, []byte("done"))
+			return writeUnlessHeld(t, db, keys[len(keys)/2], &writers, nil)
+		}))
+		writers.Wait()
+		wantValue(t, db, name, "done")
+	}
+}
+
+func TestTransactionChecksValuesThatItNoLongerKeeps(t *testing.T) {
+	t.Parallel()
+	db, ctx, large := firntest.Open(t), t.Context(), strings.Repeat("v", 5<<20)
+	must(t, errors.Join(db.Put(ctx, "a", []byte(large)), db.Put(ctx, "b", []byte(large))))
+	tx, err := db.Begin(ctx)
+	must(t, err)
+	wantValue(t, tx, "a", large)
+	must(t, db.Delete(ctx, "a"))
+	wantValue(t, tx, "b", large)
+	tx.Put("c", nil)
+	wantError(t, tx.Commit(ctx), firn.ErrConflict)
+}
+
+func TestMisusedTransactionLosesNoWriteInSilence(t *testing.T) {
+	t.Parallel()
+	url := firntest.Start(t)
+	db, other := open(t, url), open(t, url)
+	var ended *firn.Tx
+	wantError(t, db.Transact(t.Context(), func(tx *firn.Tx) error {
+		ended = tx
+		return tx.Commit(t.Context())
+	}), firn.ErrInvalid, "return nil")
+	wantError(t, errorOf(ended.Get(t.Context(), "key")), firn.ErrClosed)
+	for name, misuse := range map[string]func(){
+		"a late write":             func() { ended.Put("key", nil) },
+		"a keyspace of another DB": func() { ended.In(other.Keyspace) },
+	} {
+		func() {
+			defer func() {
+				if recover() == nil {
+					t.Errorf("%s does not panic", name)
+				}
+			}()
+			misuse()
+		}()
 	}
 }
