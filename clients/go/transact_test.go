@@ -297,3 +297,19 @@ func TestMisusedTransactionLosesNoWriteInSilence(t *testing.T) {
 		}()
 	}
 }
+
+func TestScanThatEndsAtAnOwnWriteChecksTheKeysUpToIt(t *testing.T) {
+	t.Parallel()
+	db, ctx := firntest.Open(t), t.Context()
+	for added, want := range map[string]error{"a": firn.ErrConflict, "c": nil} {
+		must(t, errors.Join(db.DeleteRange(ctx, firn.All()), db.Put(ctx, "d", nil)))
+		tx, err := db.Begin(ctx)
+		must(t, err)
+		tx.Put("b", nil)
+		for _, err := range tx.Scan(ctx, firn.All(), firn.Limit(1)) {
+			must(t, err)
+		}
+		must(t, db.Put(ctx, added, nil))
+		wantError(t, tx.Commit(ctx), want)
+	}
+}
