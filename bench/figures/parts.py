@@ -165,7 +165,7 @@ def rivals(runner: Runner, sizes: Sizes) -> Measured:
     needs_root = ["zones"] if os.geteuid() == 0 else []
     return run_rivals(runner, sizes, "--rivals", runner.install_rivals(), "--nodejs",
                       runner.nodejs_package, "--rows", "three-nodes", "one-node", "five-nodes", "tls",
-                      "libraries", "nodejs", *needs_root)
+                      "libraries", "nodejs", "go", *needs_root)
 
 
 def sustained(runner: Runner, sizes: Sizes) -> Measured:
@@ -217,7 +217,7 @@ PARTS = {
                   "duration": 0.5, "compact-every": 0.2, "quiet": 0.3}),
     "kubernetes": Part(kubernetes, 4, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
                        {"runs": 1, "nodes": 5, "pods": 10}),
-    "rivals": Part(rivals, 20, 8, {"rounds": 5}, TRIAL_RIVALS),
+    "rivals": Part(rivals, 24, 8, {"rounds": 5}, TRIAL_RIVALS),
 }
 # These run only if they are named, and no page is rendered from them.
 EXTRA_PARTS = {"sustained": Part(sustained, 8, 14, {"memory": DEFAULT_MEMORY_MIB}, TRIAL_RIVALS)}

@@ -8,6 +8,7 @@ from .results import Results
 
 RATE = "operations_per_second"
 RIVALS = ("valkey", "postgres", "etcd")
+VALKEY_IN_GO = ("go-redis", "valkey-go")  # The pages show the faster one as Valkey.
 SYSTEM_NAMES = {"firn": "Firn", **{name: RIVAL_NAMES[name] for name in RIVALS}, "floor": "the floor"}
 
 RunsByRow = dict[str, dict[str, list[float]]]  # Then by system. Not every system runs every row.
@@ -49,7 +50,11 @@ SECTIONS = {
         "put-promises": "puts from 64 promises in Node.js",
         "transfers": "transfers among 10,000 accounts",
         "transfers-in-flight": "transfers, with Firn's library on one thread",
-        "hot-transfers": "transfers among ten accounts"}),
+        "hot-transfers": "transfers among ten accounts",
+        "go-gets": "gets from 64 goroutines",
+        "go-puts": "puts from 64 goroutines",
+        "go-puts-grouped": "puts from 64 goroutines, with a group commit added for Valkey",
+        "go-transfers": "transfers from 64 goroutines"}),
 }
 ZONE_LABELS = {
     "get-zones": "a get", "scan-zones": "a scan of 1,000 rows", "put-zones": "a put",
@@ -65,8 +70,13 @@ def has_earlier_method(results: Results) -> bool:
 
 def rates_of(results: Results, section: Section) -> RunsByRow:
     runs = results["rivals"].runs
-    return {name: runs[name][RATE] for name in section.labels
+    return {name: with_faster_library(results, runs[name][RATE]) for name in section.labels
             if name in runs or not has_earlier_method(results)}
+
+
+def with_faster_library(results: Results, runs: dict[str, list[float]]) -> dict[str, list[float]]:
+    pairs = {library: pair_of(results, runs, library) for library in VALKEY_IN_GO if library in runs}
+    return runs | {"valkey": runs[min(pairs, key=lambda name: pairs[name].ratio)]} if pairs else runs
 
 
 def pair_of(results: Results, runs: dict[str, list[float]], system: str) -> Pair:

@@ -278,7 +278,7 @@ class PostgresCluster(Cluster):
 
     def start(self) -> None:
         nodes, self.port = self.setup.nodes, free_port()
-        self.address = (f"hostaddr={self.network.host(0)} port={self.port} user=bench dbname=postgres "
+        self.address = (f"host={self.network.host(0)} port={self.port} user=bench dbname=postgres "
                         f"sslmode={'require' if self.setup.has_tls else 'disable'} gssencmode=disable")
         quorum = f"ANY {nodes // 2} (*)" if nodes > 1 else ""
         self._start_node(["initdb", "-U", "bench", "-A", "trust", "--no-locale"],
@@ -356,4 +356,4 @@ class EtcdCluster(RaftCluster):
 
 CLUSTERS = {"firn": FirnCluster, "before": FirnCluster, "valkey": ValkeyCluster,
             "redis": ValkeyCluster, "postgres": PostgresCluster, "etcd": EtcdCluster,
-            "floor": FloorCluster}
+            "floor": FloorCluster, "go-redis": ValkeyCluster, "valkey-go": ValkeyCluster}

@@ -73,6 +73,7 @@ TASKS = Client(python_script("python_tasks.py"), keys=10_000)
 STEPS = Client(python_script("python_steps.py"), keys=1000, clients=1, keys_min=5)
 MIRRORS = Client(("firn-bench-mirror",), keys_min=20)
 QUADSTORE = Client(("node", str(HERE / "quadstore.js")), keys=2000, clients=1, keys_min=4)
+GOROUTINES = Client(("firn-bench-go",), keys_min=CONCURRENCY)
 WITH_MIRROR = "?mirror=1s"
 PRODUCTS = ("firn", "valkey", "postgres")
 ALL_ASYNC = dict.fromkeys((*PRODUCTS, "floor"), ASYNC)
@@ -108,10 +109,26 @@ def python_gets(name: str, *flags: str) -> dict[str, Row]:
 
 def transfers(name: str, accounts: int, *rivals: str, flags: tuple[str, ...] = ()) -> dict[str, Row]:
     client = dataclasses.replace(TRANSFERS, keys=accounts)
-    workload = {"firn": dataclasses.replace(client, last_arguments=flags), **{
-        rival: dataclasses.replace(client, command=(f"firn-bench-transfers-{rival}",))
-        for rival in rivals}}
+    clients = {"firn": dataclasses.replace(client, last_arguments=flags),
+               "postgres": dataclasses.replace(client, command=("firn-bench-transfers-postgres",)),
+               "etcd": dataclasses.replace(client, command=GOROUTINES.command,
+                                           last_arguments=("transfers", "etcd", "--own-connections"))}
+    workload = {system: clients[system] for system in ("firn", *rivals)}
     return {name: Row(workload, setup=own_setup(name), seconds=2)}
+
+
+def go_rows() -> dict[str, Row]:
+    def clients(workload: str, keys: int, *systems: str) -> dict[str, Client]:
+        return {system: dataclasses.replace(GOROUTINES, keys=keys, last_arguments=(workload, system))
+                for system in systems}
+
+    beside_valkey = clients("records", GOROUTINES.keys, "firn", "go-redis", "valkey-go")
+    records, setup = beside_valkey | clients("records", GOROUTINES.keys, "etcd"), Setup(label="go")
+    return {"go-gets": Row(records, request("get"), setup, seconds=1),
+            "go-puts": Row(records, request("put"), setup, seconds=1),
+            "go-puts-grouped": Row(beside_valkey, request("grouped-put"), setup, seconds=1),
+            "go-transfers": Row(clients("transfers", 10_000, "firn", "postgres", "etcd"),
+                                setup=own_setup("go-transfers"), seconds=2)}
 
 
 def zone_rows(zone: int, *operations: str) -> dict[str, Row]:
@@ -171,6 +188,7 @@ GROUPS = {
                   **transfers("transfers", 10_000, "postgres", "etcd"),
                   **transfers("transfers-in-flight", 10_000, "postgres", flags=("--in-flight",)),
                   **transfers("hot-transfers", 10, "postgres")},
+    "go": go_rows(),
     "zones": {**zone_rows(FOLLOWER_ZONE, "get", "scan", "put", "transfer", "five-reads"),
               **zone_rows(EMPTY_ZONE, "open-get", "open-put")},
     "mirror": mirror_rows(),

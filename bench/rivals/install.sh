@@ -19,4 +19,4 @@ npm install --silent --prefix "$folder/node" --ignore-scripts --no-audit --no-fu
 # Debian and conda-forge have only etcd 3.4. Without loads, this script just builds the current one.
 /usr/bin/python3 "$here/../requests/measure.py" firn --folder "$folder/requests" --loads >/dev/null
 ln -sf ../requests/etcd "$folder/bin/etcd"
-go build -C "$here/etcd" -buildvcs=false -o "$folder/bin/firn-bench-transfers-etcd"
+go build -C "$here/go" -buildvcs=false -o "$folder/bin/firn-bench-go"

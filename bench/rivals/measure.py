@@ -14,7 +14,9 @@ from comparisons import GROUPS, LOADS, ROWS, keys_needed
 from paths import ROOT, extend_import_path, firn_packages
 
 SERVERS = {"firn": "firn", "valkey": "valkey-server", "postgres": "postgres", "etcd": "etcd",
-           "redis": "redis-8-server", "floor": "firn-bench-floor"}
+           "redis": "redis-8-server", "floor": "firn-bench-floor",
+           # These two are Valkey too. Each has its own cluster, so that they can share a row.
+           "go-redis": "valkey-server", "valkey-go": "valkey-server"}
 
 
 class Transcript(io.StringIO):
@@ -62,7 +64,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--rivals", type=pathlib.Path, default=ROOT / "build/rivals",
                         help="has the other programs in bin/, and their libraries in python/ and node/")
     for system, program in SERVERS.items():
-        parser.add_argument(f"--{system}", default=program, metavar="PROGRAM",
+        parser.add_argument(f"--{system}", dest=system, default=program, metavar="PROGRAM",
                             help=f"another build of {program}")
     parser.add_argument("--data", type=pathlib.Path, default="/var/tmp",
                         help="a folder on the disk to measure")

@@ -7,12 +7,13 @@ from collections.abc import Sequence
 
 from bench.figures.conditions import describe_machine
 from bench.figures.markdown import number, table
-from bench.figures.rivals import RATE, RIVALS, SYSTEM_NAMES
+from bench.figures.rivals import RATE, RIVALS, SYSTEM_NAMES, VALKEY_IN_GO
 from comparisons import ROWS
 from runs import Figures, Runs
 
-NAMES = {"firn": "Firn", "before": "Firn before"} | SYSTEM_NAMES | {"redis": "Redis"}
-ALL_RIVALS = (*RIVALS, "redis")
+NAMES = {"firn": "Firn", "before": "Firn before", **SYSTEM_NAMES, "redis": "Redis",
+         **{library: f"Valkey with {library}" for library in VALKEY_IN_GO}}
+ALL_RIVALS = (*RIVALS, "redis", *VALKEY_IN_GO)
 DETAILS_HEAD = table(["row", "system", "operations/s (range)", "Firn / rival (range)",
                       "attempts", "slowest client", "client CPU, µs", "server CPU, µs", "p50, µs",
                       "p99, µs"], [], text_columns=2)
@@ -22,7 +23,9 @@ def print_conditions(folder: pathlib.Path, versions: dict[str, str]) -> None:
     machine = describe_machine(folder)
     print(f"All nodes and the client share {machine['cores']} cores ({machine['cpu']}), and one "
           f"disk: {machine['file_system']}, {machine['journal']}.\n"
-          + "".join(f"{NAMES[system]} is {version}. " for system, version in versions.items())
+          + "".join(dict.fromkeys(  # A version is the server's, whichever library it runs with.
+              f"{NAMES['valkey' if system in VALKEY_IN_GO else system]} is {version}. "
+              for system, version in versions.items()))
           + f"The load average was {os.getloadavg()[0]:.1f} at the start.")
 
 

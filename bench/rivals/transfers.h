@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The transfer workload, which the clients of Firn and PostgreSQL share. etcd/main.go is the same
-// in Go. runs.py describes the arguments, input and output of a client program.
+// The transfer workload, which the clients of Firn and PostgreSQL share. go/transfers.go is the
+// same in Go. runs.py describes the arguments, input and output of a client program.
 #pragma once
 
 #include <array>

@@ -195,6 +195,14 @@ def test_every_group_of_rivals_is_measured_and_nodejs_is_published(tmp_path, res
     assert "`get-promises`" in page and "`put-promises`" in page
 
 
+def test_valkey_has_its_faster_go_library(tmp_path, results):
+    results["rivals"].runs["go-gets"]["operations_per_second"] |= {"go-redis": [40], "valkey-go": [25]}
+    results["rivals"].runs["go-puts"]["operations_per_second"] |= {"go-redis": [25], "valkey-go": [80]}
+    page = rendered(tmp_path, results)["results.md"]
+    assert "| `go-gets` | 20 | 40 | | 10 | **0.50** |" in page
+    assert "| `go-puts` | 20 | 80 | | 10 | **0.25** |" in page
+
+
 def test_round_trips_are_those_of_the_fastest_call_if_zones_were_measured(tmp_path, results):
     results["rivals"].runs["get-zones"]["round_trips"] = {"firn": [1.4, 1.02], "postgres": [2, 3]}
     assert "| a get | 1.0 | 2.0 |" in rendered(tmp_path, results)["results.md"]

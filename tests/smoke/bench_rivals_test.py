@@ -215,17 +215,45 @@ def test_wrong_balances_fail_the_verification(tmp_path, changes, message, flags)
             node.put(key, b"%d" % (int(node.get(key).value) + change))
 
 
-def test_installed_rivals_get_a_ratio(monkeypatch):
+@pytest.fixture(name="rivals", scope="module")
+def _rivals():
     if not shutil.which("micromamba"):
         pytest.skip("the rivals come from conda-forge: install micromamba")
-    monkeypatch.setenv("PATH", os.path.dirname(find_go()), prepend=os.pathsep)
+    path = os.pathsep.join([os.path.dirname(find_go()), os.environ["PATH"]])
     with tempfile.TemporaryDirectory() as folder:
         os.chmod(folder, 0o755)  # PostgreSQL may run as another user.
-        subprocess.run([SOURCE / "install.sh", f"{folder}/rivals"], check=True)
-        rows = measure(f"--rivals={folder}/rivals", "--rows=libraries", "--seconds=0.3")["row"]
-        shared = measure(f"--rivals={folder}/rivals", "--rows", "three-nodes", "one-node",
-                         "five-nodes", "tls", "nodejs")["records a second"]
-        zones = measure(f"--rivals={folder}/rivals", "--rows=zones", "--slices=1")
+        subprocess.run([SOURCE / "install.sh", f"{folder}/rivals"], check=True,
+                       env=os.environ | {"PATH": path})
+        yield f"{folder}/rivals"
+
+
+def test_installed_go_libraries_get_a_ratio(rivals):
+    tables = measure(f"--rivals={rivals}", "--rows=go")
+    assert {(name, system) for name, system, _, ratio, *_ in tables["row"] if ratio} == {
+        *((name, library) for name in ("go-gets", "go-puts", "go-puts-grouped")
+          for library in ("go-redis", "valkey-go")),
+        ("go-gets", "etcd"), ("go-puts", "etcd"), ("go-transfers", "etcd"), ("go-transfers", "postgres")}
+    assert all(ratio for *_, ratio in tables["records a second"])
+
+
+@pytest.mark.parametrize("workload, changes, message", [
+    ("records", {f"g{1:015}": None}, f"wrong value for g{1:015}"),
+    ("transfers", {"00000000": 1}, "off by 1"),
+    ("transfers", {"00000000": 1, "00000001": -1}, "do not match")])
+def test_installed_go_program_verifies_the_store(tmp_path, rivals, workload, changes, message):
+    with FirnWithStubs(tmp_path) as node, client_that_must_fail(
+            [f"{rivals}/bin/firn-bench-go", f"firn://{node.addresses['client']}", "2", "1", workload,
+             "firn"], "0 put 1 1 1", message):
+        for key, change in changes.items():
+            value = node.get(key.encode()).value
+            node.put(key.encode(), b"%d" % (int(value) + change) if change else value[::-1])
+
+
+def test_installed_rivals_get_a_ratio(rivals):
+    rows = measure(f"--rivals={rivals}", "--rows=libraries", "--seconds=0.3")["row"]
+    shared = measure(f"--rivals={rivals}", "--rows", "three-nodes", "one-node", "five-nodes", "tls",
+                     "nodejs")["records a second"]
+    zones = measure(f"--rivals={rivals}", "--rows=zones", "--slices=1")
     assert all(ratio for *_, ratio, _ in shared)
     assert all(all(row) for row in zones["round trips between zones"])
     assert [row[1] for row in rows if row[3]] == [
