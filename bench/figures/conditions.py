@@ -14,7 +14,7 @@ from typing import Any
 
 from .results import FiguresError
 
-PRODUCT = ("CMakeLists.txt", "CMakePresets.json", "cmake", "include", "proto", "src")
+PRODUCT = ("CMakeLists.txt", "CMakePresets.json", "clients/go", "cmake", "include", "proto", "src")
 OTHER_CORES_MAX = 0.15  # The CPU time that other programs may take, in cores.
 QUIET_SECONDS = 2
 QUIET_ATTEMPTS = 15  # The disk may still be busy with the previous part.
