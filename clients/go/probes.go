@@ -62,7 +62,7 @@ func (r *router) survey(now time.Time, afterFailure bool) {
 // isSurveying reports whether a first answer is outstanding, or any address is silent.
 func (r *router) isSurveying() bool {
 	for e := range r.endpoints {
-		if e.link != nil && e.link.isProbing {
+		if e.link != nil && e.link.isProbing() {
 			return true
 		}
 	}
@@ -120,8 +120,20 @@ func (r *router) addressesOf(name string) ([]string, error) {
 	return addresses, err
 }
 
+// isRedundant reports whether the URL has the same address under another name. The advertised name
+// is used only if that one has failed, perhaps because the certificate lacks it.
+func (r *router) isRedundant(e *endpoint) bool {
+	for named := range r.endpoints {
+		if named.host.isNamed && named.address == e.address && (named.works || named.missedAt.IsZero()) {
+			return !e.host.isNamed && !e.works
+		}
+	}
+	return false
+}
+
 func (r *router) startProbe(e *endpoint, now time.Time) {
-	if r.ctx.Err() != nil || !slices.Contains(e.host.endpoints, e) || (e.link != nil && e.link.isProbing) {
+	if r.ctx.Err() != nil || !slices.Contains(e.host.endpoints, e) || r.isRedundant(e) ||
+		(e.link != nil && e.link.isProbing()) {
 		return
 	}
 	e.probedAt = now
@@ -137,7 +149,7 @@ func (r *router) startProbe(e *endpoint, now time.Time) {
 	if e.link.hasReplied {
 		timeout = 2 * time.Second
 	}
-	e.link.isProbing = true
+	e.link.probingSince = now
 	e.link.calls++
 	go r.probe(e, e.link, timeout)
 }
@@ -164,7 +176,7 @@ func (r *router) probe(e *endpoint, l *link, timeout time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.announce()
-	l.isProbing = false
+	l.probingSince = time.Time{}
 	l.calls--
 	r.closeIfDone(l)
 	switch {
@@ -221,7 +233,7 @@ func (r *router) noteStatus(e *endpoint, now time.Time) {
 // surveyAgain asks the others at once, because their last answers are outdated.
 func (r *router) surveyAgain(source *endpoint, now time.Time) {
 	for e := range r.endpoints {
-		if e != source && e.works {
+		if e != source {
 			e.probedAt = time.Time{}
 		}
 	}
@@ -232,7 +244,7 @@ func (r *router) surveyAgain(source *endpoint, now time.Time) {
 // that was just removed may be the last one that the client knows, so each list adds.
 func (r *router) noteMembers(e *endpoint) bool {
 	members, isDirect := otherMembers(e.status, e.host.name, e.address)
-	r.isDirect = r.isDirect || (isDirect && e.host.isNamed)
+	e.isDirect, r.isDirect = isDirect, r.isDirect || (isDirect && e.host.isNamed)
 	if e.leads {
 		r.hosts = slices.DeleteFunc(r.hosts, func(h *host) bool {
 			isGone := !h.isNamed && !slices.ContainsFunc(e.status.Members,
