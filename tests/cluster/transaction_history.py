@@ -52,9 +52,10 @@ class TransactionWorkload:
             yield self
             self._is_over = True
 
-    async def await_commits(self, count):
-        goal = self.events["commit"] + count
-        await until_async(lambda: self.events["commit"] >= goal, lambda: f"commits: {self.events}")
+    async def await_more(self, counts):
+        """Waits until each of these events has occurred that many more times."""
+        goal = self.events + collections.Counter(counts)
+        await until_async(lambda: self.events >= goal, lambda: f"still needs {goal - self.events}")
 
     async def _run_reader(self, node, writers):
         everything = [{"keyspace": name, "start": "a", "end": "z"} for name in self._keyspaces]

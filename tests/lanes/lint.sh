@@ -17,6 +17,7 @@ shell_scripts() {
 }
 
 readonly CRATES=(clients/rust bench/rust tests/scenarios/agents/rust)
+readonly STATICCHECK=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 format_sources() {
   local crate
@@ -24,6 +25,7 @@ format_sources() {
   sources | xargs clang-format-19 -i
   provide_rust linters
   for crate in "${CRATES[@]}"; do (cd "$crate" && cargo fmt); done
+  (use_recent_go && files '*.go' | xargs gofmt -w)
 }
 
 lint_rust() ( # without the bundled codecs and the benchmark's rivals, which are slow to compile
@@ -37,6 +39,30 @@ lint_rust() ( # without the bundled codecs and the benchmark's rivals, which are
   rustfmt --check --config-path clients/rust tests/install/rows/rows.rs tests/install/bundled_codecs.rs
   cd clients/rust || exit
   RUSTDOCFLAGS='-D warnings' cargo doc --quiet --locked --no-deps --no-default-features --features=client,s3
+)
+
+check_go_stubs() { # generates them in a copy, and ignores the version of protoc in their headers
+  local copy=build/go/stubs stubs=clients/go/firnv1
+  rm -rf "$copy"
+  mkdir -p "$copy"
+  cp -r --parents proto "$stubs" "$copy"
+  rm "$copy/$stubs"/*.pb.go
+  "$copy/$stubs/generate.sh"
+  diff -ru -I '^//.*protoc  *v[0-9]' "$stubs" "$copy/$stubs" ||
+    fail "the Go stubs are out of date: run $stubs/generate.sh"
+}
+
+lint_go() (
+  use_recent_go
+  unformatted=$(files '*.go' | xargs gofmt -l)
+  [ -z "$unformatted" ] || fail "run ./dev fmt, which formats: $unformatted"
+  GOBIN=$PWD/build/go/bin go install "$STATICCHECK"
+  PATH=$PWD/build/go/bin:$PATH
+  for module in $(files '*/go.mod'); do
+    (cd "${module%/*}" && go vet ./... && staticcheck ./...) || fail "correct the findings above, in ${module%/*}"
+  done
+  go -C clients/go mod tidy -diff || fail "run 'go mod tidy' in clients/go"
+  check_go_stubs
 )
 
 lint_python() {
@@ -82,6 +108,8 @@ lint() { # [--all]
   npx --yes standard@17 src/server/status/page/*.js tests/install/rows/*.mjs tests/scenarios/agents/*.js
   say "Rust"
   lint_rust
+  say "Go"
+  lint_go
   say "clang-tidy"
   build_lint_headers
   python3 tests/tidy/clang_tidy.py "$@" build/lint

@@ -54,6 +54,13 @@ provide_go() {
   find build/go/root -name _go.mod -exec sh -c 'cp "$1" "${1%_go.mod}go.mod"' - {} \;
 }
 
+use_recent_go() { # puts it first on PATH, with its gofmt
+  local go
+  LANE_LOG=/dev/null provide_go
+  go=$(find_recent_go) || fail "this command needs Go $GO_VERSION on PATH"
+  PATH=$("$go" env GOROOT)/bin:$PATH
+}
+
 is_recent_rust() { # FOLDER PROGRAM...: whether they all run, and can build the crate
   local program oldest version
   for program in "${@:2}"; do

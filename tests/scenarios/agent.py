@@ -26,20 +26,26 @@ from program import clean_environment
 from servers import KILL_WITH_PARENT
 from waiting import SECONDS_MAX
 
-LANGUAGES = ("cpp", "c", "rust", "python", "node")
+EMBEDDING_LANGUAGES = ("cpp", "c", "rust", "python", "node")  # These also open directories.
+LANGUAGES = (*EMBEDDING_LANGUAGES, "go")
 REPLY_SECONDS_MAX = 2 * SECONDS_MAX
 
 
 class Code(enum.Enum):
     """An error, as each of LANGUAGES names it."""
-    INVALID = "invalid argument", "1", "InvalidArgument", "InvalidArgument", "FIRN_INVALID_ARGUMENT"
-    NOT_FOUND = "not found", "2", "NotFound", "NotFound", "FIRN_NOT_FOUND"
-    READ_ONLY = "read-only", "8", "ReadOnly", "ReadOnly", "LEVEL_READONLY"
-    UNSUPPORTED = "unsupported", "9", "Unsupported", "Unsupported", "LEVEL_NOT_SUPPORTED"
-    CONFLICT = "conflict", "11", "Conflict", "Conflict", "FIRN_CONFLICT"
-    UNAVAILABLE = "unavailable", "12", "Unavailable", "StoreUnavailable", "FIRN_UNAVAILABLE"
-    UNKNOWN = "unknown outcome", "13", "UnknownOutcome", "UnknownOutcome", "FIRN_UNKNOWN_OUTCOME"
-    SNAPSHOT_LOST = "snapshot lost", "14", "SnapshotLost", "SnapshotLost", "FIRN_SNAPSHOT_LOST"
+    INVALID = ("invalid argument", "1", "InvalidArgument", "InvalidArgument", "FIRN_INVALID_ARGUMENT",
+               "ErrInvalid")
+    NOT_FOUND = "not found", "2", "NotFound", "NotFound", "FIRN_NOT_FOUND", "ErrNoKeyspace"
+    READ_ONLY = "read-only", "8", "ReadOnly", "ReadOnly", "LEVEL_READONLY", "ErrReadOnly"
+    UNSUPPORTED = ("unsupported", "9", "Unsupported", "Unsupported", "LEVEL_NOT_SUPPORTED",
+                   "ErrUnsupported")
+    CONFLICT = "conflict", "11", "Conflict", "Conflict", "FIRN_CONFLICT", "ErrConflict"
+    UNAVAILABLE = ("unavailable", "12", "Unavailable", "StoreUnavailable", "FIRN_UNAVAILABLE",
+                   "ErrUnavailable")
+    UNKNOWN = ("unknown outcome", "13", "UnknownOutcome", "UnknownOutcome", "FIRN_UNKNOWN_OUTCOME",
+               "ErrUnknownOutcome")
+    SNAPSHOT_LOST = ("snapshot lost", "14", "SnapshotLost", "SnapshotLost", "FIRN_SNAPSHOT_LOST",
+                     "ErrSnapshotLost")
 
 
 class Failure(Exception):
@@ -218,7 +224,7 @@ class Agent(Target):
                 raise
 
     def start_get(self, key: str) -> None:
-        """Does not await the get, and ignores its outcome. Only Python and Node.js have this."""
+        """Does not await the get, and ignores its outcome. Only Python, Node.js and Go have this."""
         self.call("start_get", key)
 
     def settle(self, write_id: str | None) -> str:

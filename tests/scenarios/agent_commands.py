@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from go_toolchain import build_with_race_detector
 from rust_project import cargo
 
 AGENTS = pathlib.Path(__file__).parent / "agents"
@@ -31,4 +32,6 @@ def command_of(name: str) -> list[str]:
         built = cargo("build", "--locked", cwd=AGENTS / "rust")
         assert built.returncode == 0, built.stderr
         return [os.path.join(os.environ["CARGO_TARGET_DIR"], "debug/rust_agent")]
+    if name == "go":
+        return build_with_race_detector(AGENTS / "go")
     return [os.environ[f"FIRN_{name.upper()}_AGENT"]]

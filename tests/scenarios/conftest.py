@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A scenario with the fixture `db` runs in each language, on a directory and by each route to three
-nodes. Scenarios share the agents and the clusters, which are emptied for each.
+nodes. Go has only the routes. Scenarios share the agents and the clusters, which are emptied for each.
 
     cluster    The URL has the members' own addresses.
     mapped     The URL has a port of each member, but the addresses that they advertise are unreachable.
@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 import firn
-from agent import LANGUAGES, Agent
+from agent import EMBEDDING_LANGUAGES, LANGUAGES, Agent
 from agent_commands import command_of
 from balancers import start_haproxy
 from cluster import Cluster, running_cluster
@@ -22,6 +22,13 @@ from tcp_proxy import TcpProxy
 from waiting import SECONDS_MAX
 
 ROUTES = ("cluster", "mapped", "balancer")
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    def exists(language: str = "", location: str = "", **_: object) -> bool:
+        return location != "directory" or language in ("", *EMBEDDING_LANGUAGES)
+
+    items[:] = [item for item in items if not hasattr(item, "callspec") or exists(**item.callspec.params)]
 
 
 @pytest.fixture(name="idle_agents", scope="session")

@@ -17,7 +17,7 @@ from servers import Server
 
 CLIENTS = (*LANGUAGES, *PYTHON_CLIENTS, "commands")
 # Their agents have the request start_get. The others close only between calls.
-CLOSE_DURING_A_CALL = ("python", "node", *PYTHON_CLIENTS, "commands")
+CLOSE_DURING_A_CALL = ("python", "node", "go", *PYTHON_CLIENTS, "commands")
 
 
 class Library:

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 import firn
-from cluster import running_cluster
+from cluster import Cluster, Node, running_cluster
 from lasting_clients import CLIENTS, CLOSE_DURING_A_CALL, Clients
 from ports import free_address, free_port
 from program import run, try_run
@@ -44,6 +44,22 @@ def start_node(clients: Clients, **settings: object) -> tuple[FirnServer, str]:
     node.serve({**SMALL, "listen": address, "advertise": free_address(), **settings})
     node.await_ready()
     return node, address
+
+
+def start_cluster(clients: Clients) -> Cluster:
+    """Its ports stay reserved, and it has raised its level, for which members call those ports."""
+    cluster = clients.enter_context(running_cluster(settings_of=lambda _: {"listen": free_address()}))
+    with firn.open(cluster.url) as db:
+        db.keyspace("raises the level")
+    return cluster
+
+
+def hide(node: Node) -> None:
+    """Restarts the node on another port. It still advertises the old one."""
+    node.kill()
+    node.settings |= {"advertise": node.client_address, "listen": free_address()}
+    node.start()
+    node.await_ready()
 
 
 @row
@@ -157,6 +173,43 @@ def all_members_are_replaced(clients: Clients, _: pathlib.Path) -> None:
             clients.write_and_read()
             old.kill()
     asyncio.run(cluster.leader()).kill()
+    clients.write_and_read()
+
+
+@row
+def member_was_away_and_leads(clients: Clients, _: pathlib.Path) -> None:
+    """After a long absence, gRPC waits up to two minutes before it connects again. Here the clients
+    cannot connect at all, so they must write through the others. Later they reach only that member."""
+    def is_leading() -> bool:
+        try_run("transfer", away.addresses["node"], "--endpoints", ",".join(cluster.endpoints))
+        return asyncio.run(cluster.leader()) is away
+
+    cluster = start_cluster(clients)
+    clients.open(lambda _: cluster.url)
+    away = asyncio.run(cluster.leader())
+    advertised = away.client_address
+    away.kill()
+    clients.write_and_read()
+    hide(away)
+    until(is_leading, "the member leads again")
+    clients.write_and_read()
+    clients.enter_context(TcpProxy(away.client_address, listen=advertised))
+    for node in cluster.nodes:
+        if node is not away:
+            hide(node)
+    clients.write_and_read()
+
+
+@row
+def only_port_is_forwarded_to_a_follower(clients: Clients, _: pathlib.Path) -> None:
+    """No advertised address is reachable. Then the leader dies."""
+    cluster = start_cluster(clients)
+    for node in cluster.nodes:
+        hide(node)
+    leader = asyncio.run(cluster.leader())
+    follower = next(node for node in cluster.nodes if node is not leader)
+    clients.open(lambda _: url_of(follower.client_address))
+    leader.kill()
     clients.write_and_read()
 
 

@@ -31,6 +31,7 @@ def scan(**rows):
 BOTH = at(0, put("a"), put("b"))
 EXPIRING = at(0, put("a", expires=[10, 20]))
 UNKNOWN = at(5, put("a", op="add"), unknown=True)
+OPTIONAL = at(5, put("a", op="add"), until=7, optional=True)
 DROP = at(5, {"op": "drop", "keyspace": "k"})
 # The common lines, a valid last line, and an invalid one.
 ANOMALIES = {
@@ -50,6 +51,8 @@ ANOMALIES = {
     "unknown, early": ([UNKNOWN], at(9, get("a")), at(4, get("a", "1"))),
     "unknown, undone": ([UNKNOWN, at(6, get("a", "1"))], at(5, get("a")), at(7, get("a"))),
     "unknown, in conflict": ([BOTH, at(1, get("a"), put("c"), unknown=True)], at(2, get("c")), at(2, get("c", "1"))),
+    "optional, twice": ([OPTIONAL], at(9, get("a", "1")), at(9, get("a", "2"))),
+    "optional, late": ([OPTIONAL, at(8, get("a"))], at(9, get("a")), at(9, get("a", "1"))),
     "mixed keyspaces": ([BOTH], at(1, get("a", keyspace="k")), at(1, get("a", "1", keyspace="k"))),
     "write after a drop": ([DROP], at(4, put("a", keyspace="k")), at(6, put("a", keyspace="k"))),
     "read after a drop": ([DROP], at(4, get("a", keyspace="k")), at(6, get("a", keyspace="k"))),

@@ -14,13 +14,14 @@ import (
 // A transaction is one line of a history. Its reads precede its writes, and do not see them.
 // Histories leave out the transactions that certainly had no effect and no consistent reads.
 type transaction struct {
-	Call    int64 // Before its first request, in any unit of one clock.
-	Return  int64 // After its last response.
-	Unknown bool  // It has no Return, and applies once at any later time, or never.
-	Reads   []read
-	Writes  []write
-	Dropped []string // It was refused because one of these keyspaces is gone.
-	Note    string   // For the reader of a failure.
+	Call     int64 // Before its first request, in any unit of one clock.
+	Return   int64 // After its last response.
+	Unknown  bool  // It has no Return, and applies once at any later time, or never.
+	Optional bool  // It applies once before its Return, or never.
+	Reads    []read
+	Writes   []write
+	Dropped  []string // It was refused because one of these keyspaces is gone.
+	Note     string   // For the reader of a failure.
 
 	line int
 }

@@ -28,6 +28,9 @@ var model = porcupine.NondeterministicModel{
 		for _, d := range state.(database).run(input.(*transaction)) {
 			next = append(next, d)
 		}
+		if input.(*transaction).Optional {
+			next = append(next, state)
+		}
 		return next
 	},
 	Equal: func(a, b any) bool {

@@ -71,7 +71,7 @@ BEHIND_FRONTS = {
                 "tree/tree.h", "write/flusher.h", "write/write_path.h"),
     "src/replica/": ("driver.h", "node/driver_context.h"),
 }
-TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js)$|CMakeLists\.txt$")
+TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js|go)$|CMakeLists\.txt$")
 FOR_TESTS = re.compile(r"((env|stores)/testing/|golden/|_testing\.h$|^gtest/)")
 # Time, randomness and threads go through interfaces, so that tests can control them.
 # Each row: pattern, what to use instead, places that are exempt.
@@ -373,10 +373,12 @@ def check_causes(tree: Tree) -> None:
 def check(root: str) -> list[tuple[str, int, str, str]]:
     tree = Tree(root)
     for path in tree.paths:
+        if path.endswith(".pb.go"):  # Its findings would repeat those of its proto.
+            continue
         if not path.startswith("tests/tidy/"):
             check_named_pages(tree, path)
         if "/corpus/" in path or path.startswith("tests/tidy/") or not path.endswith(
-                (".cc", ".h", ".py", ".js", ".md", ".proto", ".cmake", ".golden", ".txt")):
+                (".cc", ".h", ".py", ".js", ".go", ".md", ".proto", ".cmake", ".golden", ".txt")):
             continue
         for number, line in enumerate(tree.lines(path), 1):
             for name in FORMER_NAME.findall(line):
