@@ -151,7 +151,7 @@ class Progress:
     hops: int = 0
     waits: int = 0
     target: str = ""  # Target of the last attempt.
-    unreachable: str = ""  # The last address that only a node has named, and that took no request.
+    unreachable: str = ""  # The last address that took no request.
     must_forward: bool = False  # For the next attempt.
     token: login.Token | None = None
     logins: int = 0
@@ -545,7 +545,7 @@ class Caller:
         if diagnosis.remedy is Remedy.ASK_LEADER:
             await self._follow_redirect(call, failed.leader)
         elif diagnosis.remedy is Remedy.ASK_OTHER:
-            if not failed.was_sent and call.target not in self.endpoints.addresses:
+            if not failed.was_sent:
                 call.unreachable = call.target
             self.endpoints.on_failure(call.target, self.world.clock())
             await self._await_leader(call)
@@ -556,10 +556,12 @@ class Caller:
 
     async def _follow_redirect(self, call: Progress, leader: str) -> None:
         """Through mapped ports, the leader's own address is unreachable. The node then forwards the
-        next attempt, and its next redirect is followed again."""
+        next attempt, and its next redirect is followed again. A leader that the user has named is
+        more likely dead than hidden, so it loses only the attempts that allow forwarding anyway."""
         if call.endpoint:
             raise self._failure(call, failures.Refused)
-        if leader == call.unreachable:
+        next_may_forward = (call.attempts + 1) % ATTEMPTS_A_ROUND == 0
+        if leader == call.unreachable and (next_may_forward or leader not in self.endpoints.addresses):
             call.unreachable, call.must_forward = "", True
         else:
             self.endpoints.leader = leader

@@ -229,6 +229,12 @@ async def test_a_follower_forwards_if_the_leaders_own_address_is_unreachable():
     assert world.asked == ["a:1", "x:9", "a:1", "a:1"] and world.sent[-1][3]
 
 
+async def test_a_follower_forwards_if_a_leader_that_the_user_has_named_is_unreachable():
+    world = World(TO_X, NOT_SENT, TO_X, FOUND)
+    await firn.Client(["a:1", "x:9"], world=world).Get(key="k")
+    assert world.asked == ["a:1", "x:9", "a:1", "a:1"] and world.sent[-1][3]
+
+
 async def test_members_are_listed_only_after_many_calls_and_some_time():
     world = World(*[FOUND] * CALLS_PER_LISTING_MIN, MEMBERS, FOUND, FOUND, lists_members=True)
     client = firn.Client("a:1", world=world)
