@@ -56,10 +56,11 @@ lint_go() (
   use_recent_go
   unformatted=$(files '*.go' | xargs gofmt -l)
   [ -z "$unformatted" ] || fail "run ./dev fmt, which formats: $unformatted"
-  GOBIN=$PWD/build/go/bin go install "$STATICCHECK"
-  PATH=$PWD/build/go/bin:$PATH
+  programs=$PWD/build/go/bin
+  GOBIN=$programs go install "$STATICCHECK"
   for module in $(files '*/go.mod'); do
-    (cd "${module%/*}" && go vet ./... && staticcheck ./...) || fail "correct the findings above, in ${module%/*}"
+    (cd "${module%/*}" && go vet ./... && "$programs/staticcheck" ./...) ||
+      fail "correct the findings above, in ${module%/*}"
   done
   go -C clients/go mod tidy -diff || fail "run 'go mod tidy' in clients/go"
   check_go_stubs

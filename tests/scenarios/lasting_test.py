@@ -185,7 +185,7 @@ def member_was_away_and_leads(clients: Clients, _: pathlib.Path) -> None:
         return asyncio.run(cluster.leader()) is away
 
     cluster = start_cluster(clients)
-    clients.open(lambda _: cluster.url)
+    clients.open(lambda _: url_of(",".join(cluster.endpoints)))
     away = asyncio.run(cluster.leader())
     advertised = away.client_address
     away.kill()
