@@ -58,7 +58,7 @@ class TransactionWorkload:
         await until_async(lambda: self.events >= goal, lambda: f"still needs {goal - self.events}")
 
     async def _run_reader(self, node, writers):
-        everything = [{"keyspace": name, "start": "a", "end": "z"} for name in self._keyspaces]
+        everything = [{"keyspace": name, "start": "a", "end": "~"} for name in self._keyspaces]
         async with connect(node) as client:
             while not all(writer.done() for writer in writers):
                 await self._read(client, everything)

@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"math/rand/v2"
@@ -99,7 +100,8 @@ func main() {
 	running, stop := context.WithCancel(context.Background())
 	var group sync.WaitGroup
 	for number := range uint64(workers) {
-		w := worker{db: db, keyspaces: keyspaces, picker: picker{rand.New(rand.NewPCG(seed, number))}}
+		w := worker{db: db, keyspaces: keyspaces, picker: picker{rand.New(rand.NewPCG(seed, number))},
+			counter: fmt.Sprint("z", number), writesAlone: number == 0}
 		group.Go(func() {
 			for running.Err() == nil {
 				time.Sleep(time.Until(time.Now().Truncate(beat).Add(beat)))

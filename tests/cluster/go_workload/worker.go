@@ -16,14 +16,19 @@ import (
 
 type worker struct {
 	picker
-	db        *firn.DB
-	keyspaces map[string]*firn.Keyspace
-	cancel    context.CancelFunc // Of the current action.
+	db          *firn.DB
+	keyspaces   map[string]*firn.Keyspace
+	counter     string             // The key of its commits' number. No other write touches it.
+	writesAlone bool               // It also makes writes outside batches and transactions.
+	cancel      context.CancelFunc // Of the current action.
 }
 
 func (w *worker) act() {
 	actions := []func(context.Context) error{
-		w.transact, w.transact, w.transact, w.beginAndCommit, w.readSnapshot, w.read, w.write, w.write, w.writeBatch,
+		w.transact, w.transact, w.transact, w.beginAndCommit, w.readSnapshot, w.read, w.writeBatch,
+	}
+	if w.writesAlone {
+		actions = append(actions, w.write, w.write, w.write, w.write)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -96,9 +101,21 @@ func (w *worker) write(ctx context.Context) error {
 	return w.finishCommit(e, one.sendTo(ctx, w.keyspaces[one.Keyspace]))
 }
 
+// pickWrites also counts the commit, so that each read of all keys shows whether it has applied.
+// Other writes could hide it, and the search would try each place for a commit that a fault has stalled.
+func (w *worker) pickWrites(count int) (writes []write) {
+	for range count {
+		writes = append(writes, w.pickWrite())
+	}
+	if count > 0 {
+		writes = append(writes, write{span: span{Key: w.counter}, Op: "add", Value: "1", number: 1})
+	}
+	return writes
+}
+
 func (w *worker) writeBatch(ctx context.Context) error {
 	batch := w.db.NewBatch()
-	writes := []write{w.pickWrite(), w.pickWrite()}
+	writes := w.pickWrites(2)
 	for _, each := range writes {
 		each.addTo(batch.In(w.keyspaces[each.Keyspace]))
 	}
@@ -137,10 +154,9 @@ func (w *worker) fill(ctx context.Context, tx *firn.Tx, begun entry, note string
 	if err != nil {
 		return entry{}, err
 	}
-	writes := make([]write, w.IntN(4))
-	for i := range writes {
-		writes[i] = w.pickWrite()
-		writes[i].addTo(tx.In(w.keyspaces[writes[i].Keyspace]))
+	writes := w.pickWrites(w.IntN(4))
+	for _, each := range writes {
+		each.addTo(tx.In(w.keyspaces[each.Keyspace]))
 	}
 	return w.startCommit(note, reads, writes), nil
 }
@@ -168,7 +184,7 @@ func (w *worker) finishCommit(e entry, err error) error {
 			record(e)
 		}
 	default:
-		insist(func(ctx context.Context) (int, error) { return w.db.Count(ctx, firn.All()) })
+		insist(func(ctx context.Context) (int, error) { return w.db.Count(ctx, firn.Only(w.counter)) })
 		e.Optional, e.Note = true, "unsettled commit"
 		record(e)
 	}
