@@ -18,6 +18,11 @@ from waiting import SECONDS_MAX, until
 Answer = TypeVar("Answer")
 
 
+def is_only_headers(data: bytes) -> bool:
+    """An HTTP/2 frame has 9 bytes before its payload. They start with its length and its type."""
+    return len(data) == 9 + int.from_bytes(data[:3], "big") and data[3] == 1
+
+
 class Link(socketserver.ThreadingTCPServer):
     """A proxy that holds back "requests" until `deliver`, or "responses" for good, while `delays`
     names them."""
@@ -53,6 +58,8 @@ class Link(socketserver.ThreadingTCPServer):
         while data := (source := select.select([client, node], [], [])[0][0]).recv(1 << 16):
             if self.delays == "requests" and source is client:
                 self._delayed.append(ended)
+                if is_only_headers(data):  # Go may send the body separately.
+                    data += client.recv(1 << 16)
                 self._late.wait(SECONDS_MAX)
                 node.sendall(data)
                 node.recv(1 << 16)
