@@ -52,12 +52,13 @@ class TransactionWorkload:
             yield self
             self._is_over = True
 
-    async def await_commits(self, count):
-        goal = self.events["commit"] + count
-        await until_async(lambda: self.events["commit"] >= goal, lambda: f"commits: {self.events}")
+    async def await_more(self, counts):
+        """Waits until each of these events has occurred that many more times."""
+        goal = self.events + collections.Counter(counts)
+        await until_async(lambda: self.events >= goal, lambda: f"still needs {goal - self.events}")
 
     async def _run_reader(self, node, writers):
-        everything = [{"keyspace": name, "start": "a", "end": "z"} for name in self._keyspaces]
+        everything = [{"keyspace": name, "start": "a", "end": "~"} for name in self._keyspaces]
         async with connect(node) as client:
             while not all(writer.done() for writer in writers):
                 await self._read(client, everything)
