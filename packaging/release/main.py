@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 import crate
 import debs
+import go_module
 import image
 import lock
 import manual
@@ -37,7 +38,7 @@ def program_steps(release: pathlib.Path) -> list[Step]:
 
 PARTS: dict[str, Callable[[pathlib.Path], list[Step]]] = {
     "program": program_steps, "wheels": wheels.steps, "npm": npm.steps, "crate": crate.steps,
-    "debian": debs.steps, "manual": manual.steps}
+    "go": go_module.steps, "debian": debs.steps, "manual": manual.steps}
 
 
 def steps_of(parts: list[str]) -> list[Step]:
@@ -48,7 +49,7 @@ def describe(release: pathlib.Path, contents: Contents) -> None:
     """Adds the licences, the SBOMs, the lock file and the checksums."""
     notices.write(release, [component for inside in contents.values() for component in inside])
     for artifact, inside in contents.items():
-        sbom.write(artifact, inside, version(), int(commit_time()))
+        sbom.write(release, artifact, inside, version(), int(commit_time()))
     shutil.copy(SOURCE / "LICENSE", release)
     shutil.copy(lock.FILE, release)
     sums = [f"{sha256(file)}  {file.relative_to(release)}\n"

@@ -27,19 +27,21 @@ def _entry(component: Component) -> dict[str, object]:
     return entry
 
 
-def write(artifact: pathlib.Path, inside: list[Component], version: str, seconds: int) -> pathlib.Path:
+def write(release: pathlib.Path, artifact: pathlib.Path, inside: list[Component], version: str,
+          seconds: int) -> pathlib.Path:
     """The same arguments give the same bytes, because the serial number is a hash of the content."""
+    name = str(artifact.relative_to(release))
     entries = {component.purl: _entry(component) for component in inside}
     document = {
         "bomFormat": "CycloneDX", "specVersion": "1.6", "version": 1,
         "metadata": {
             "timestamp": datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).isoformat(),
-            "component": {"type": "file", "bom-ref": artifact.name, "name": artifact.name,
+            "component": {"type": "file", "bom-ref": name, "name": name,
                           "version": version, "hashes": _hashes(sha256(artifact))}},
         "components": [entries[purl] for purl in sorted(entries)],
-        "dependencies": [{"ref": artifact.name, "dependsOn": sorted(entries)}]}
+        "dependencies": [{"ref": name, "dependsOn": sorted(entries)}]}
     document["serialNumber"] = uuid.uuid5(uuid.NAMESPACE_OID, json.dumps(document)).urn
-    file = artifact.parent / FOLDER / f"{artifact.name}.cdx.json"
-    file.parent.mkdir(exist_ok=True)
+    file = release / FOLDER / f"{name}.cdx.json"
+    file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text(json.dumps(document, indent=2) + "\n", encoding="utf-8")
     return file

@@ -20,18 +20,18 @@ for name in sys.argv[1:]:
 
 
 def sbom_of(file):
-    return json.loads((RELEASE / f"sbom/{file.name}.cdx.json").read_text("utf-8"))
+    return json.loads((RELEASE / f"sbom/{file.relative_to(RELEASE)}.cdx.json").read_text("utf-8"))
 
 
 def test_the_validator_of_cyclonedx_accepts_each(tmp_path):
     run(sys.executable, "-m", "venv", tmp_path)
     run(tmp_path / "bin/pip", "install", "cyclonedx-python-lib[json-validation]==11.*")
-    run(tmp_path / "bin/python", "-I", "-c", VALIDATE, *(RELEASE / "sbom").iterdir())
+    run(tmp_path / "bin/python", "-I", "-c", VALIDATE, *RELEASE.glob("sbom/**/*.json"))
 
 
 def test_each_has_the_hashes_of_its_file_and_of_the_locked_inputs():
-    files, locked = list(RELEASE.glob("*firn*")), (RELEASE / "inputs.lock").read_text("utf-8")
-    assert len(files) == len(list((RELEASE / "sbom").iterdir()))
+    files, locked = [*RELEASE.glob("*firn*"), released("go/**/*.zip")], (RELEASE / "inputs.lock").read_text("utf-8")
+    assert len(files) == len(list(RELEASE.glob("sbom/**/*.json")))
     for file in files:
         sbom = sbom_of(file)
         [digest] = sbom["metadata"]["component"]["hashes"]
