@@ -21,8 +21,12 @@ firn_python_test(manual.library processes PYTEST library_test.py
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 firn_python_test(manual.archive.embedded processes PYTEST embedded_archive_test.py
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
-firn_python_test(manual.examples outside PYTEST examples_test.py
+firn_python_test(manual.go processes PYTEST go_test.py)
+firn_python_test(manual.stubs outside PYTEST stubs_test.py
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
+firn_python_test(manual.java outside PYTEST java_test.py
+  ENVIRONMENT PYTHONPATH=${FIRN_PYTHON_PATH}:${PROJECT_SOURCE_DIR}/tests/scenarios)
+set_tests_properties(manual.stubs manual.java PROPERTIES RESOURCE_LOCK maven)  # They fill one repository.
 firn_python_test(manual.deploy processes PYTEST deploy_test.py -k "not test_manifest")
 firn_python_test(manual.deploy.kubernetes outside PYTEST deploy_test.py -k test_manifest
   ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go)

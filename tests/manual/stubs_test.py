@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the installed Go and Java examples as docs/server/go-and-java.md says, and runs them against
-three nodes. FIRN_BUILD is the build folder. The builds download their dependencies."""
+"""Follows docs/server/go-and-java.md with the installed files of FIRN_BUILD. The builds download their
+dependencies. java_test.py has the failures that the Java example must survive."""
 import asyncio
 import concurrent.futures
 import os
@@ -11,24 +11,35 @@ import subprocess
 import grpc
 import pytest
 
-from cluster import Cluster
+from cluster import running_cluster
 from database_sample import DatabaseCalls
 from firn.v1 import database_pb2
 from go_toolchain import find_go
 from late_proxy import LateProxy
+from node_url import expecting_put
 from pages import DOCS, sections
 from waiting import SECONDS_MAX
 
 PAGE = "server/go-and-java.md"
+GO_PROGRAM = """package main
 
+import ("context"; "log"; "os"; firnv1 "example/firn/v1"; "google.golang.org/grpc"; "google.golang.org/grpc/credentials/insecure")
 
-def tool_folder(language: str) -> str:
-    tool = find_go() if language == "Go" else shutil.which("mvn")
-    return os.path.dirname(tool or pytest.skip("there is no mvn"))
+func main() {
+	connection, err := grpc.NewClient(os.Args[1], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err == nil {
+		request := &firnv1.PutRequest{Key: []byte("user:1"), Value: []byte("Alice")}
+		_, err = firnv1.NewKVServiceClient(connection).Put(context.Background(), request)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+"""
 
 
 class Interferer(grpc.GenericRpcHandler):
-    """A proxy that makes each commit without a hold conflict, and loses the third one's response."""
+    """A proxy that makes each transaction without a hold conflict, and loses the third one's response."""
 
     def __init__(self, node, channel):
         self.commits, self.holds = [], []
@@ -41,7 +52,7 @@ class Interferer(grpc.GenericRpcHandler):
     def _forward(self, method, request, context):
         if method.endswith("/Read"):
             self.holds.append(database_pb2.ReadRequest.FromString(request).hold)
-        elif method.endswith("/Commit"):
+        elif method.endswith("/Commit") and database_pb2.CommitRequest.FromString(request).read_sets:
             self.commits.append(database_pb2.CommitRequest.FromString(request))
             if not self.commits[-1].hold_id:
                 self._calls.commit({}, {"add": {"key": b"example/ann", "delta": 0}})
@@ -69,7 +80,7 @@ def check_retries(node, run_example):
     assert first.request_id.sequence < second.request_id.sequence < third.request_id.sequence
     assert resent == third
     assert [(hold.id, len(hold.spans)) for hold in interferer.holds] == [
-        (0, 0), (0, 0), (third.hold_id, 2)]
+        (0, 0), (0, 0), (third.hold_id, 2), (0, 0)]
 
 
 def check_fences(node, run_example):
@@ -90,41 +101,44 @@ def check_fences(node, run_example):
         assert f"'firn settle {held.session}-{held.sequence}'" in text
 
 
-@pytest.mark.parametrize("language", ["Go", "Java"])
-def test_example_follows_the_leader_and_transfers_once(language: str, tmp_path: pathlib.Path) -> None:
-    path = os.pathsep.join([str(tmp_path / "prefix/bin"), tool_folder(language), os.environ["PATH"]])
+@pytest.fixture(name="bash")
+def _bash(tmp_path: pathlib.Path):
+    """Runs commands with an installed firn and the folder of one tool on PATH, and returns their output."""
+    def bash(commands: str, tool: str, **environment: str) -> str:
+        path = os.pathsep.join([str(tmp_path / "prefix/bin"), os.path.dirname(tool), os.environ["PATH"]])
+        done = subprocess.run(["bash", "-euc", commands], cwd=tmp_path, capture_output=True, text=True,
+                              check=False, env={**os.environ, "PATH": path, **environment})
+        print(done.stdout, done.stderr)
+        done.check_returncode()
+        return done.stdout
+
     subprocess.run(["cmake", "--install", os.environ["FIRN_BUILD"], "--component", "program",
                     "--prefix", tmp_path / "prefix"], check=True)
-    commands = sections(PAGE)[language]
+    return bash
 
-    def leader_after(commands: str, folder: pathlib.Path, endpoints: list[str]) -> str:
-        done = subprocess.run(
-            ["bash", "-euc", commands], cwd=folder, capture_output=True, text=True, check=False,
-            env={**os.environ, "PATH": path, "FIRN_ENDPOINTS": ",".join(endpoints)})
-        print(done.stderr)
-        done.check_returncode()
-        output = done.stdout
-        results, _, leader = output[output.index("example/1"):].partition("the leader is ")
-        assert f"```text\n{results}the leader is " in (DOCS / PAGE).read_text()
-        return leader.strip()
 
-    def run_again(endpoints: list[str]) -> str:
-        return leader_after(commands.splitlines()[-1], tmp_path / f"{language.lower()}-example",
-                            endpoints)
+def test_the_java_example_transfers_once(bash) -> None:
+    def check_output(commands: str, endpoints: list[str]) -> None:
+        output = bash(commands, maven, FIRN_ENDPOINTS=",".join(endpoints))
+        assert f"```text\n{output[output.index('example/'):]}```" in (DOCS / PAGE).read_text()
 
-    cluster = Cluster()
-    try:
-        asyncio.run(cluster.grow(3))
-        follower = cluster.nodes[2].client_address
-        named = leader_after(commands, tmp_path, [follower])
-        first = asyncio.run(cluster.leader())
-        assert named == first.client_address
-        check_retries(first, run_again)
-        check_fences(first, run_again)
+    def run_again(endpoints: list[str]) -> None:
+        check_output(f"cd java-example; {commands.splitlines()[-1]}", endpoints)
 
-        first.kill()
-        others = [address for address in cluster.endpoints if address != named]
-        named = run_again([named, *others])
-        assert named == asyncio.run(cluster.leader()).client_address
-    finally:
-        cluster.end()
+    maven, commands = shutil.which("mvn") or pytest.skip("there is no mvn"), sections(PAGE)["Java"]
+    with running_cluster() as cluster:
+        check_output(commands, cluster.endpoints[2:])
+        leader = asyncio.run(cluster.leader())
+        check_retries(leader, run_again)
+        check_fences(leader, run_again)
+        leader.kill()
+        run_again(cluster.endpoints)
+
+
+def test_generated_go_stubs_write(bash, tmp_path: pathlib.Path) -> None:
+    """The module has its own folder. Otherwise go would look up the imports of the installed example."""
+    (tmp_path / "module").mkdir()
+    (tmp_path / "module/main.go").write_text(GO_PROGRAM)
+    bash(f"cd module; go mod init example\n{sections(PAGE)['Go stubs']}go build", find_go())
+    with expecting_put() as url:
+        subprocess.run([tmp_path / "module/example", url.removeprefix("firn://")], check=True)
