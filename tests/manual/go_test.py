@@ -94,8 +94,13 @@ def test_the_module_installs_from_a_git_host(source: pathlib.Path, project: Shel
     project.await_success("git ls-remote git://127.0.0.1/firn")
     project.follow(GO, "Add the module")
     check_example(project)
-    assert re.search(r"clients/go v0\.0\.0-\d+-\w+\n", (project.directory / "go.mod").read_text())
     check_a_teammate_builds(project, "GOPRIVATE=git.example.com")
+
+    git = f"git -C {shlex.quote(str(source))} -c user.name=test -c user.email=test@localhost"
+    newer = project.run(f"{git} commit -q --allow-empty -m newer; {git} rev-parse --short=12 HEAD")
+    project.follow(GO, "Add the module")
+    project.run("go mod tidy")
+    assert f"-{newer}" in (project.directory / "go.mod").read_text()
 
 
 def test_the_module_installs_from_a_clone(source: pathlib.Path, project: Shell) -> None:
