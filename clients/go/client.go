@@ -24,13 +24,15 @@ type client struct {
 	cancel     context.CancelFunc
 	isClosed   atomic.Bool
 
-	router     *router
-	login      login
-	sessions   sessions
-	queue      queue
-	unsettled  unsettledWrites
-	loneWrites chan struct{} // A semaphore.
-	shared     singleflight.Group
+	router       *router
+	login        login
+	sessions     sessions
+	queue        queue
+	unsettled    unsettledWrites
+	heldWrites   *places
+	holdRequests *places
+	largeWrites  *places
+	shared       singleflight.Group
 
 	mu       sync.Mutex
 	views    map[*view]bool // Those with a snapshot or a hold.
@@ -41,7 +43,8 @@ type client struct {
 
 func newClient(u *clusterURL, s settings) (*client, error) {
 	c := &client{url: u, isReadOnly: s.isReadOnly, login: login{user: u.user, password: u.password, token: u.token},
-		loneWrites: make(chan struct{}, loneWritesMax), views: map[*view]bool{}}
+		heldWrites: newPlaces(heldWritesMax), holdRequests: newPlaces(holdRequestsMax),
+		largeWrites: newPlaces(largeWritesMax), views: map[*view]bool{}}
 	c.queue.client = c
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	var err error
@@ -131,6 +134,12 @@ func (c *client) updateLeases(request *pb.ReadRequest) {
 	if !c.isQuiet {
 		c.updates.Go(func() { _, _ = c.readWithin(c.ctx, min(c.url.timeout, 10*time.Second), request) })
 	}
+}
+
+func (c *client) forget(v *view) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.views, v)
 }
 
 // close spends a moment on what the cluster would otherwise keep until a timeout: snapshots, holds,

@@ -98,6 +98,17 @@ func TestOpenSnapshotIsRenewedUntilItsClose(t *testing.T) {
 	})
 }
 
+func TestForgottenSnapshotIsNotRenewedForEver(t *testing.T) {
+	inBubble(t, func(t *fakeNetwork) {
+		_, err := t.open(allMembers).Snapshot(t.Context())
+		t.must(err)
+		time.Sleep(61 * time.Minute)
+		t.takeCalls()
+		time.Sleep(time.Hour)
+		t.wantCount("renewals", len(t.takeCalls("Read")), 0)
+	})
+}
+
 func TestPrintedDatabaseHasNoSecret(t *testing.T) {
 	inBubble(t, func(t *fakeNetwork) {
 		db := t.open("firn://ann:secret@db1")

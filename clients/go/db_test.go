@@ -58,7 +58,7 @@ func TestKeysExpireAsTheirWriteOrKeyspaceSays(t *testing.T) {
 			t.Errorf("case %d has %+v and %v, want the expiry %v", i, entry, err, c.want)
 		}
 	}
-	for _, past := range []firn.Expiry{firn.ExpireAfter(0), firn.ExpireAt(now.Add(-year)), firn.ExpireAt(time.Unix(-1, 0))} {
+	for _, past := range []firn.Expiry{firn.ExpireAfter(-1), firn.ExpireAt(now.Add(-year)), firn.ExpireAt(time.Unix(-1, 0))} {
 		must(t, k.Put(ctx, "key", nil))
 		must(t, k.Put(ctx, "key", nil, past))
 		wantError(t, errorOf(k.Get(ctx, "key")), firn.ErrNotFound)

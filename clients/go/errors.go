@@ -3,6 +3,7 @@
 package firn
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -34,8 +35,8 @@ var (
 	ErrSnapshotLost = errors.New("snapshot lost")
 	// ErrNoKeyspace says that the keyspace is missing or was dropped.
 	ErrNoKeyspace = errors.New("no such keyspace")
-	// ErrChangesLost says that the cluster does not keep the changes after a revision. Copy the
-	// keys from a [Snapshot], and continue at its revision.
+	// ErrChangesLost says that the cluster does not keep the changes after a revision. Check that
+	// it keeps any, with [KeepChanges]. Then copy the keys from a [Snapshot], and continue at its revision.
 	ErrChangesLost = errors.New("changes lost")
 	// ErrNoSpace says that the cluster's disks are full. Free some space, and retry.
 	ErrNoSpace = errors.New("no space")
@@ -71,6 +72,14 @@ func errorf(kind error, format string, arguments ...any) *Error {
 
 // reasonOf returns an error's text for use in that of another.
 func reasonOf(err error) string { return strings.TrimPrefix(err.Error(), "firn: ") }
+
+// contextError matches both ctx.Err() and the context's cause.
+func contextError(ctx context.Context) error {
+	if err, cause := ctx.Err(), context.Cause(ctx); err != nil && cause != err {
+		return fmt.Errorf("%w (%w)", err, cause)
+	}
+	return ctx.Err()
+}
 
 func closedError() error { return errorf(ErrClosed, "the database is closed") }
 

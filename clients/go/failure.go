@@ -181,6 +181,9 @@ func (f *failure) toError() *Error {
 	if f.cause != pb.Cause_CAUSE_UNSPECIFIED {
 		err.Cause = f.cause.String()
 	}
+	if kind == ErrChangesLost {
+		err.message += "; the option firn.KeepChanges makes the cluster keep later changes"
+	}
 	if f.code == codes.Unauthenticated {
 		err.message += "; a URL takes user:password@ before its hosts, or the parameter token"
 	}

@@ -29,8 +29,8 @@ const (
 	never
 )
 
-// ExpireAfter counts from the commit, by the cluster's clock. A put whose lifetime is not positive
-// deletes its key.
+// ExpireAfter counts from the commit, by the cluster's clock. A put with a negative lifetime deletes
+// its key. The lifetime 0 is more likely a mistake, and fails the write with [ErrInvalid].
 func ExpireAfter(lifetime time.Duration) Expiry { return Expiry{kind: after, lifetime: lifetime} }
 
 // ExpireAt is only for puts. A time in the past deletes the key. The zero time means never, so
@@ -61,16 +61,29 @@ func withExpiry(m *pb.Mutation, expiries []Expiry) *pb.Mutation {
 	}
 	switch expiry := expiries[len(expiries)-1]; expiry.kind {
 	case after:
-		if expiry.lifetime <= 0 && m.GetPut() != nil {
+		if expiry.lifetime < 0 && m.GetPut() != nil {
 			return deleteMutation(m.Keyspace, string(m.GetPut().Key))
 		}
-		m.Expiry = &pb.Mutation_ExpireAfterMs{ExpireAfterMs: milliseconds(expiry.lifetime)}
+		lifetime := &pb.Mutation_ExpireAfterMs{}
+		if m.Expiry = lifetime; expiry.lifetime != 0 {
+			lifetime.ExpireAfterMs = milliseconds(expiry.lifetime)
+		}
 	case at:
 		m.Expiry = &pb.Mutation_ExpiresAtMs{ExpiresAtMs: uint64(max(expiry.moment.UnixMilli(), 1))}
 	case never:
 		m.Expiry = &pb.Mutation_NeverExpires{NeverExpires: true}
 	}
 	return m
+}
+
+func checkExpiry(m *pb.Mutation) error {
+	if _, hasLifetime := m.Expiry.(*pb.Mutation_ExpireAfterMs); hasLifetime && m.GetExpireAfterMs() == 0 {
+		return errorf(ErrInvalid, "ExpireAfter(0) gives a key no life: use NeverExpire to keep it, or delete it")
+	}
+	if m.GetExpiresAtMs() != 0 && m.GetPut() == nil {
+		return errorf(ErrInvalid, "only a put takes ExpireAt: use ExpireAfter")
+	}
+	return nil
 }
 
 func putMutation(keyspace *pb.KeyspaceId, key string, value []byte, expiry []Expiry) *pb.Mutation {
@@ -119,6 +132,9 @@ func (c *client) commit(ctx context.Context, request *pb.CommitRequest) error {
 	const framingBytes = 48
 	size := framingBytes * len(request.ReleaseSnapshots)
 	for _, m := range request.Mutations {
+		if err := checkExpiry(m); err != nil {
+			return err
+		}
 		key, value := keyAndValue(m)
 		size += framingBytes + len(m.Keyspace.Name) + len(key) + len(value)
 	}

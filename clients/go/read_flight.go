@@ -26,15 +26,18 @@ func (c *client) readWithin(ctx context.Context, timeout time.Duration, request 
 	bytes := readBytes(request)
 	seesCurrentState := request.GetSnapshot() == nil && request.Consistency == nil
 	var response *pb.ReadResponse
-	err := c.retry(ctx, timeout, func(ctx context.Context, h *history) error {
+	var start history
+	if len(request.GetHold().GetSpans()) > 0 { // It may wait for seconds, and must keep its own place.
+		start = history{goesAlone: true, places: c.holdRequests}
+	}
+	err := c.retryFrom(ctx, timeout, start, func(ctx context.Context, h *history) error {
 		if seesCurrentState {
 			if err := c.unsettled.wait(ctx, h); err != nil {
 				return err
 			}
 		}
 		op := &operation{request: request, bytes: bytes, timeouts: h.timeouts}
-		// A hold may wait for seconds, and must keep its own place meanwhile.
-		err := c.queue.run(ctx, op, h.goesAlone || len(request.GetHold().GetSpans()) > 0)
+		err := c.queue.run(ctx, op, h.goesAlone)
 		if err == nil {
 			response = op.response
 		}

@@ -5,12 +5,14 @@
 package firn
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc/codes"
+
+	pb "firn.example/firn/firnv1"
 )
 
 // A history is what one call has met so far.
@@ -22,6 +24,8 @@ type history struct {
 	renewals  int  // Of its token or session.
 	damages   int  // Members that have found their own files corrupt.
 	goesAlone bool // It must not share an Exchange.
+	// Unless this is nil, the call needs a place here once it goes alone.
+	places *places
 }
 
 // next notes the failure of an attempt that has taken so long, and returns the wait before the
@@ -35,9 +39,11 @@ func (h *history) next(f *failure, took, age time.Duration, jitter float64) (wai
 		heldInterval = 50 * time.Millisecond
 		damagesMax   = 3
 	)
-	h.last = f
 	limit := min(firstWait<<min(h.waits, 8), lastWait)
 	remedy, kind := f.diagnose()
+	if remedy != sendAlone || h.goesAlone { // Otherwise it would only confuse a user.
+		h.last = f
+	}
 	switch remedy {
 	case giveUp:
 		return 0, false
@@ -74,9 +80,20 @@ type step func(ctx context.Context, h *history) error
 // retry repeats the step until ctx ends or the timeout passes. A timeout of 0 is none. The result
 // is never a failure.
 func (c *client) retry(ctx context.Context, timeout time.Duration, try step) error {
-	h := history{beganAt: time.Now()}
-	deadline := h.beganAt.Add(timeout)
+	return c.retryFrom(ctx, timeout, history{}, try)
+}
+
+func (c *client) retryFrom(ctx context.Context, timeout time.Duration, h history, try step) error {
+	h.beganAt = time.Now()
+	deadline, hasPlace := h.beganAt.Add(timeout), false
 	for sentAt := h.beganAt; ctx.Err() == nil; sentAt = time.Now() {
+		if h.goesAlone && h.places != nil && !hasPlace {
+			if err := h.places.take(ctx, c, timeout); err != nil {
+				return err
+			}
+			defer h.places.release()
+			hasPlace, deadline = true, deadline.Add(time.Since(sentAt))
+		}
 		attemptCtx, cancel := ctx, func() {}
 		if timeout > 0 {
 			attemptCtx, cancel = context.WithDeadline(ctx, deadline)
@@ -84,8 +101,12 @@ func (c *client) retry(ctx context.Context, timeout time.Duration, try step) err
 		err := try(attemptCtx, &h)
 		cancel()
 		f := asFailure(err)
+		if hasPlace && (err == nil || (f != nil && (f.cause == pb.Cause_CAUSE_KEYS_HELD || f.isFinal()))) {
+			h.places.progress.Add(1)
+		}
 		if f == nil {
 			if unknown, isUnknown := err.(leftWrite); isUnknown {
+				unknown.last = cmp.Or(unknown.last, h.last)
 				return c.explainUnknown(ctx, unknown, timeout)
 			}
 			if err != context.Canceled && err != context.DeadlineExceeded {
@@ -134,11 +155,11 @@ func (c *client) explainEnd(ctx context.Context, last *failure, timeout time.Dur
 	switch {
 	case hasEnded(ctx):
 		<-ctx.Done()
-		if err.kind = ctx.Err(); last == nil && errors.Is(err, context.Canceled) {
-			err.message = "the call has ended early"
+		if err.kind = contextError(ctx); last == nil {
+			err.message = "the call was still waiting"
 		}
 	case timeout > 0:
-		err.message += " (timeout " + timeout.String() + ")"
+		err.message += " (timeout " + timeout.Round(time.Millisecond).String() + ")"
 	}
 	return err
 }
@@ -146,7 +167,7 @@ func (c *client) explainEnd(ctx context.Context, last *failure, timeout time.Dur
 func (c *client) explainUnknown(ctx context.Context, write leftWrite, timeout time.Duration) error {
 	end := c.explainEnd(ctx, write.last, timeout)
 	err := unknownOutcomeError(write.id, end.message)
-	if err.also = ctx.Err(); err.also != nil {
+	if err.also = contextError(ctx); err.also != nil {
 		err.message = err.also.Error() + ": " + err.message
 	}
 	return err

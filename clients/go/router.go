@@ -36,7 +36,8 @@ type endpoint struct {
 	host    *host
 	address string
 	standing
-	link     *link // Nil until the next probe.
+	link     *link   // Nil until the next probe.
+	spares   []*link // They take the calls for which that link has no room.
 	probedAt time.Time
 	missedAt time.Time             // When a probe last ended without finding the client's cluster.
 	status   *pb.GetStatusResponse // From the last probe. Nil if that has failed.
@@ -133,8 +134,9 @@ func (r *router) pick(ctx context.Context, isRead bool) (route, error) {
 				e = nearer
 			}
 			r.refresh(e, now)
-			e.link.calls++
-			rt := route{e, e.link, r.cluster, r.term, !isRead && e.leads && e.isDirect}
+			l := r.linkWithRoom(e)
+			l.calls++
+			rt := route{e, l, r.cluster, r.term, !isRead && e.leads && e.isDirect}
 			r.mu.Unlock()
 			return rt, nil
 		}
@@ -156,6 +158,26 @@ func (r *router) pick(ctx context.Context, isRead bool) (route, error) {
 			return route{}, closedError()
 		}
 	}
+}
+
+// linkWithRoom opens further connections as needed. gRPC would queue a call beyond the peer's limit,
+// behind feeds and waits for holds that may never end. HAProxy allows 100 calls, and nginx 128.
+func (r *router) linkWithRoom(e *endpoint) *link {
+	const callsMax = 90
+	if e.link.calls < callsMax {
+		return e.link
+	}
+	for _, spare := range e.spares {
+		if spare.calls < callsMax {
+			return spare
+		}
+	}
+	spare, err := r.dial(e)
+	if err != nil {
+		return e.link
+	}
+	e.spares, r.links[spare] = append(e.spares, spare), true
+	return spare
 }
 
 // outage says why no address works. It returns nil if one does.
@@ -234,6 +256,9 @@ func (r *router) noteFailure(rt route, f *failure, sentAt time.Time) {
 	if isBroken && e.link == rt.link {
 		e.problem, e.probedAt = f.message, time.Time{}
 		r.retire(e)
+	} else if isBroken {
+		e.spares = slices.DeleteFunc(e.spares, func(spare *link) bool { return spare == rt.link })
+		r.retireLink(rt.link)
 	}
 	r.survey(now, true)
 }
@@ -262,13 +287,20 @@ func (r *router) clusterID() uint64 {
 	return r.cluster
 }
 
-// retire lets the calls on the endpoint's link go on, because it may only be slow.
 func (r *router) retire(e *endpoint) {
-	e.works = false
-	if l := e.link; l != nil {
-		e.link, l.isRetired = nil, true
-		r.closeIfDone(l)
+	if e.link != nil {
+		r.retireLink(e.link)
 	}
+	for _, spare := range e.spares {
+		r.retireLink(spare)
+	}
+	e.works, e.link, e.spares = false, nil, nil
+}
+
+// retireLink lets the calls on the link go on, because it may only be slow.
+func (r *router) retireLink(l *link) {
+	l.isRetired = true
+	r.closeIfDone(l)
 }
 
 func (r *router) closeIfDone(l *link) {

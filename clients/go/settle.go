@@ -43,8 +43,10 @@ func (o Outcome) String() string {
 }
 
 // Settle stops the write with this [Error.WriteID] if it is still in flight, and reports whether it
-// was applied. Any process can settle a write, as the user who sent it and within an hour. If the
-// cluster does not answer, the error matches [ErrUnknownOutcome] again.
+// was applied. If the cluster does not answer, the error matches [ErrUnknownOutcome] again.
+//
+// The DB that sent the write remembers its last 4,096 unknown outcomes. Any other can ask the cluster,
+// as the same user. That forgets the write after an hour, or after 1,024 more requests of its DB.
 func (db *DB) Settle(ctx context.Context, writeID string) (Outcome, error) {
 	c := db.client
 	id, err := parseWriteID(writeID)
@@ -70,7 +72,7 @@ func (db *DB) Settle(ctx context.Context, writeID string) (Outcome, error) {
 		err = results.at(max(id.index, 0))
 	} else if asFailure(err) == nil && err != errForgotten {
 		unknown := errorf(ErrUnknownOutcome, "cannot settle write %v yet: %s", id, reasonOf(err))
-		unknown.WriteID, unknown.also = writeID, ctx.Err()
+		unknown.WriteID, unknown.also = writeID, contextError(ctx)
 		return Forgotten, unknown
 	}
 	return outcomeOf(err), nil

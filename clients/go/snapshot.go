@@ -20,7 +20,8 @@ type Snapshot struct {
 	revision uint64
 }
 
-// Snapshot returns the current state of the whole database, as seen from this keyspace.
+// Snapshot returns the current state of the whole database, as seen from this keyspace. The context
+// covers only this call.
 func (k *Keyspace) Snapshot(ctx context.Context) (*Snapshot, error) {
 	v := newView(k.client, forManyJobs)
 	response, err := v.read(ctx, &pb.ReadRequest{}, true)

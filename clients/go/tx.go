@@ -4,6 +4,7 @@ package firn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -35,6 +36,7 @@ type transaction struct {
 	mutations []*pb.Mutation
 	keptBytes int
 	hasEnded  bool
+	scanErr   error // Of the first scan that has failed.
 }
 
 // A usedKeyspace has what a transaction has read and written in one keyspace.
@@ -52,8 +54,9 @@ type scannedRange struct {
 	count   uint64
 }
 
-// Begin starts a transaction in the current state. End it with [Tx.Commit] or [Tx.Rollback].
-// Prefer [Keyspace.Transact], which saves a round trip and retries after conflicts.
+// Begin starts a transaction in the current state. The context covers only that start, so end the
+// transaction with [Tx.Commit] or [Tx.Rollback]. Prefer [Keyspace.Transact], which saves a round
+// trip and retries after conflicts.
 func (k *Keyspace) Begin(ctx context.Context) (*Tx, error) {
 	tx := k.newTx()
 	if _, err := tx.view.read(ctx, &pb.ReadRequest{}, true); err != nil {
@@ -162,6 +165,8 @@ func (tx *Tx) Count(ctx context.Context, keys Range) (int, error) {
 
 // Scan is like [Keyspace.Scan]. It sees the writes that the transaction had when the loop began, so
 // the loop may write. The commit also conflicts if a key was added to the part that the loop visited.
+//
+// A scan that fails also fails the commit, because a loop can ignore the error by accident.
 func (tx *Tx) Scan(ctx context.Context, keys Range, options ...ScanOption) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		if _, err := tx.view.state(); err != nil {
@@ -229,8 +234,8 @@ func (t *transaction) commit(ctx context.Context) error {
 	c := t.view.client
 	t.mu.Lock()
 	t.hasEnded = true
-	// A lost snapshot fails the commit, because the caller may have taken a failed scan for a whole one.
 	_, err := t.view.state()
+	err = cmp.Or(err, t.scanErr)
 	if err != nil || len(t.mutations) == 0 {
 		t.mu.Unlock()
 		t.view.close()

@@ -4,7 +4,10 @@
 
 package firn
 
-import "context"
+import (
+	"cmp"
+	"context"
+)
 
 type txScan struct {
 	tx       *Tx
@@ -42,6 +45,9 @@ func (s *txScan) merge(ctx context.Context, part Range) bool {
 	rest := part
 	for entry, err := range tx.view.scan(ctx, tx.keyspace, part, settings) {
 		if err != nil {
+			tx.mu.Lock()
+			tx.scanErr = cmp.Or(tx.scanErr, err)
+			tx.mu.Unlock()
 			s.yield(Entry{}, err)
 			return false
 		}

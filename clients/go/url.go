@@ -34,6 +34,7 @@ type clusterURL struct {
 
 var (
 	hostPattern      = regexp.MustCompile(`^(?:([\w.-]+)|\[([\w:.%-]+)\])(?::(\d+))?$`)
+	addressPattern   = regexp.MustCompile(`^[^/]*(:\d+$|,)`)
 	keyspacePattern  = regexp.MustCompile(`^[\w.~%[:^ascii:]-]+$`)
 	parameterPattern = regexp.MustCompile(`^[\w.-]+$`)
 	tokenPattern     = regexp.MustCompile(`^[[:print:]]+$`)
@@ -47,6 +48,8 @@ func parseURL(text string) (*clusterURL, error) {
 	scheme, rest, hasScheme := strings.Cut(strings.TrimSpace(text), "://")
 	scheme = strings.ToLower(scheme)
 	switch {
+	case !hasScheme && addressPattern.MatchString(scheme):
+		return nil, invalidURL("it has no scheme: write firn:// before the addresses")
 	case !hasScheme && text != "":
 		return nil, errorf(errors.ErrUnsupported, "the Go client opens no directory, only a URL such "+
 			"as firn://db1,db2,db3: start a server with 'firn serve'")

@@ -21,6 +21,8 @@ const (
 	// A client that dies blocks the writers of its held keys for this long.
 	holdTimeout        = time.Second
 	renewalsPerTimeout = 4
+	// A member ends a snapshot that is not read for this long, however often it is renewed.
+	unreadTimeMax = time.Hour
 )
 
 type viewUse bool
@@ -42,6 +44,7 @@ type view struct {
 	point    *pb.ReadPoint
 	snapshot []byte
 	openedAt time.Time
+	readAt   time.Time
 	hasHold  bool // It was requested.
 	renewal  *time.Timer
 	isLost   bool
@@ -85,6 +88,9 @@ func (v *view) read(ctx context.Context, request *pb.ReadRequest, needsMore bool
 	if err != nil {
 		return nil, err
 	}
+	v.mu.Lock()
+	v.readAt = time.Now()
+	v.mu.Unlock()
 	request.State = &pb.ReadRequest_Snapshot{Snapshot: snapshot}
 	response, err := v.client.read(ctx, request)
 	if errors.Is(err, ErrSnapshotLost) {
@@ -133,6 +139,7 @@ func (v *view) readFirst(ctx context.Context, request *pb.ReadRequest, needsMore
 		return response, nil
 	}
 	v.point, v.snapshot, v.openedAt = response.Point, response.Snapshot, time.Now()
+	v.readAt = v.openedAt
 	v.renewal = time.AfterFunc(v.untilRenewal(interval), func() { v.renew(interval) })
 	v.client.mu.Lock()
 	defer v.client.mu.Unlock()
@@ -157,7 +164,8 @@ func (v *view) untilRenewal(interval time.Duration) time.Duration {
 func (v *view) renew(interval time.Duration) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.isClosed || v.isLost || v.client.isClosed.Load() {
+	if v.isClosed || v.isLost || time.Since(v.readAt) > unreadTimeMax {
+		v.client.forget(v) // The program may have dropped it without a close.
 		return
 	}
 	request := &pb.ReadRequest{RenewSnapshots: [][]byte{v.snapshot}}
@@ -183,9 +191,7 @@ func (v *view) detach() *pb.ReadRequest {
 	if v.snapshot != nil {
 		release.ReleaseSnapshots = [][]byte{v.snapshot}
 		v.renewal.Stop()
-		v.client.mu.Lock()
-		defer v.client.mu.Unlock()
-		delete(v.client.views, v)
+		v.client.forget(v)
 	}
 	return release
 }

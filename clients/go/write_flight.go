@@ -19,27 +19,22 @@ import (
 	pb "firn.example/firn/firnv1"
 )
 
-// Each write that waits for a hold takes one of a connection's 1,024 calls. The others must not run
-// out of calls, least of all the holder's own commit.
-const loneWritesMax = 256
-
 // write sends a CommitRequest or a KeyspaceRequest without an ID, which the caller no longer changes.
 func (c *client) write(ctx context.Context, request proto.Message, bytes int) error {
 	if err := c.checkWritable(); err != nil {
 		return err
 	}
 	commit, isCommit := request.(*pb.CommitRequest)
-	return c.retry(ctx, c.url.timeout, func(ctx context.Context, h *history) error {
+	start := history{places: c.heldWrites}
+	if bytes > shareableBytesMax {
+		start = history{goesAlone: true, places: c.largeWrites}
+	}
+	if commit.GetHoldId() != 0 { // The others may be waiting for this commit.
+		start.places = nil
+	}
+	return c.retryFrom(ctx, c.url.timeout, start, func(ctx context.Context, h *history) error {
 		if err := c.unsettled.wait(ctx, h); err != nil {
 			return err
-		}
-		if h.goesAlone && commit.GetHoldId() == 0 {
-			select {
-			case c.loneWrites <- struct{}{}:
-				defer func() { <-c.loneWrites }()
-			case <-ctx.Done():
-				return ctx.Err()
-			}
 		}
 		op := &operation{request: request, bytes: bytes, timeouts: h.timeouts}
 		return c.queue.run(ctx, op, h.goesAlone || !isCommit)

@@ -63,7 +63,7 @@ class Lock:
     def release(self) -> None:
         """After an outage, the lock is left to expire."""
         def body(transaction: firn.Transaction) -> None:
-            if read_holder(transaction, self._name) == self._holder:
+            if int(transaction.get(token_key(self._name), b"0")) == self.token:
                 transaction.delete(holder_key(self._name))
                 transaction.add(token_key(self._name), 1)
         self.lost.set()

@@ -115,6 +115,13 @@ def test_a_former_holder_learns_of_its_loss_and_changes_nothing(db):
         db.transact(second.check)
 
 
+def test_the_release_of_an_expired_lock_ends_its_token(db):
+    with Lock(db, "name", "owner", lifetime=3600) as lock:
+        del db[holder_key("name")]
+    with pytest.raises(LockLost):
+        db.transact(lock.check)
+
+
 def test_a_leader_runs_again_after_a_lost_term_and_resigns_when_its_work_is_done(db, pool):
     def work(term):
         (term.lost if term.token == 1 else is_done).wait(SECONDS_MAX)

@@ -86,12 +86,12 @@ func (l *Lock) Check(ctx context.Context, tx *firn.Tx) error {
 	return err
 }
 
-// Release does nothing if the lock has expired. After an error, the lock is left to expire.
+// Release does nothing if the lock has had another holder. After an error, it is left to expire.
 func (l *Lock) Release(ctx context.Context) error {
 	l.lose(ErrLockLost)
 	return l.db.Transact(ctx, func(tx *firn.Tx) error {
-		holder, err := parseHolder(tx.Get(ctx, holderKey(l.name)))
-		if holder.ID == l.ID {
+		token, err := readToken(ctx, tx, l.name)
+		if token == l.Token {
 			tx.Delete(holderKey(l.name))
 			tx.Add(tokenKey(l.name), 1)
 		}

@@ -143,6 +143,16 @@ func TestFormerHolderLearnsOfItsLossAndChangesNothing(t *testing.T) {
 	}
 }
 
+func TestReleaseOfAnExpiredLockEndsItsToken(t *testing.T) {
+	ctx, db := open(t)
+	lock := must(Acquire(ctx, db, "name", "owner", time.Hour))
+	check(db.Delete(ctx, holderKey("name")))
+	check(lock.Release(ctx))
+	if err := guard(ctx, db, lock); !errors.Is(err, ErrLockLost) {
+		t.Fatalf("a write after the release returned %v", err)
+	}
+}
+
 func TestLeaderRunsAgainAfterLostTermAndResignsWhenCancelled(t *testing.T) {
 	ctx, db := open(t)
 	next, stop := iter.Pull2(Leaders(ctx, db, "a"))
