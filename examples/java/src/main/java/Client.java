@@ -142,6 +142,7 @@ final class Client implements AutoCloseable {
       send(fence.build());
     } catch (StatusRuntimeException error) {
       if (mayBeApplied) {
+        session = 0; // It must stay open, and keep the result for 'firn settle'.
         throw new UnknownOutcomeException(id, cause);
       }
       throw cause
@@ -167,7 +168,7 @@ final class Client implements AutoCloseable {
       } catch (StatusRuntimeException error) {
         Status.Code code = error.getStatus().getCode();
         if (TRY_ANOTHER.contains(code) || hasCause(error, "CAUSE_OTHER_CLUSTER")) {
-          close();
+          disconnect();
         } else if (!trailer(error, "firn-reason").equals("OVERLOADED")) {
           throw error;
         }
@@ -223,7 +224,7 @@ final class Client implements AutoCloseable {
             checkStatus();
             return;
           } catch (StatusRuntimeException error) {
-            close();
+            disconnect();
             problems = problems.augmentDescription(name + ": " + error.getMessage());
           }
         }
@@ -256,9 +257,24 @@ final class Client implements AutoCloseable {
     statusAt = nowMs();
   }
 
-  /** Closes the connection. A later call makes a new one. */
   @Override
   public void close() {
+    try {
+      if (session != 0 && channel != null) {
+        KVServiceGrpc.newBlockingStub(channel)
+            .withDeadlineAfter(FIRST_ATTEMPT_MS, TimeUnit.MILLISECONDS)
+            .closeSession(Kv.CloseSessionRequest.newBuilder().setSession(session).build());
+      }
+    } catch (StatusRuntimeException error) {
+      // The session expires after an hour.
+    } finally {
+      session = 0;
+      disconnect();
+    }
+  }
+
+  /** A later call makes a new connection. */
+  private void disconnect() {
     if (channel != null) {
       channel.shutdownNow();
       channel = null;
