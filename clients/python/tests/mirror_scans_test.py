@@ -82,11 +82,12 @@ def test_a_later_page_keeps_a_key_whose_renewal_may_be_on_its_way(node, writer):
         assert until(scan_after_the_expiry, "a scan") == [*KEYS, b"last"]
 
 
-def test_a_revocation_ends_an_open_scan(node, writer):
+def test_a_revocation_ends_an_open_scan(node, writer, monkeypatch):
     def command(words, **environment):
         return run(*words.split(), given="password\n", FIRN_ENDPOINTS=node.addresses["client"],
                    **environment).stdout.strip()
 
+    monkeypatch.delenv("LD_PRELOAD", raising=False)
     writer.update({b"k" + key: "" for key in KEYS})
     for words in ("user add root", "user grant root root", "user add ann", "role add app",
                   "user grant ann app", "role grant app read --prefix k", "auth enable"):
