@@ -4,8 +4,12 @@
 // many operations in one call").
 //
 // No timer and no earlier flight delays an operation. It leaves once the goroutines that are ready
-// to run have had their turn. A flight belongs to no caller: each may leave when its context ends,
-// and the flight is cancelled when the last has left.
+// to run have had their turn. A write also waits for the writers that are just waking up, because
+// they often write again at once, and each flight costs the members a sync. Reads gain more from
+// several flights, on which the client and the member work at the same time.
+//
+// A flight belongs to no caller: each may leave when its context ends, and the flight is cancelled
+// when the last has left.
 
 package firn
 
@@ -75,6 +79,7 @@ type queue struct {
 	mu             sync.Mutex
 	queued         []*operation
 	isGathering    bool
+	wakingWriters  int // They have their result, and have not run since.
 	loneCallsUntil time.Time
 }
 
@@ -84,23 +89,37 @@ func (q *queue) run(ctx context.Context, op *operation, goesAlone bool) error {
 	q.mu.Lock()
 	if goesAlone || op.bytes > shareableBytesMax {
 		go q.fly(q.newFlight([]*operation{op}))
-	} else if q.queued = append(q.queued, op); !q.isGathering {
-		q.isGathering = true
-		go q.gather()
+	} else if q.queued = append(q.queued, op); op.isRead() || q.wakingWriters == 0 {
+		q.startGathering()
 	}
 	q.mu.Unlock()
 	select {
 	case <-op.done:
-		return op.err
+		if op.isRead() {
+			return op.err
+		}
 	case <-ctx.Done():
-		return q.leave(op, ctx.Err())
+	}
+	return q.leave(op, ctx.Err())
+}
+
+func (q *queue) startGathering() {
+	if !q.isGathering && len(q.queued) > 0 {
+		q.isGathering = true
+		go q.gather()
 	}
 }
 
+// leave returns the operation's result if it has one.
 func (q *queue) leave(op *operation, err error) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if op.hasEnded {
+		if !op.isRead() {
+			if q.wakingWriters--; q.wakingWriters == 0 {
+				q.startGathering()
+			}
+		}
 		return op.err
 	}
 	op.hasEnded = true
@@ -126,6 +145,9 @@ func (q *queue) finish(op *operation, response *pb.ReadResponse, err error) bool
 	}
 	op.response, op.err, op.hasEnded = response, err, true
 	op.flight.waiting--
+	if !op.isRead() {
+		q.wakingWriters++
+	}
 	close(op.done)
 	return true
 }
