@@ -251,7 +251,7 @@ Result<void> SetMirrorParameter(const UrlParameter& parameter, remote::MirrorSet
     if (!bytes || *bytes < kMemoryMin || *bytes > kMemoryMax) {
       return InvalidUrl("mirror_memory is not between 4MiB and 16TiB: use a value like 1GiB");
     }
-    mirror.memory_bytes = *bytes;
+    mirror.memory_bytes = bytes;
   } else {
     const auto lag = ParseDuration(parameter.value, DurationSyntax::kSeconds, kUrlTimeoutMax);
     if (!lag || *lag < kLagMin) {
