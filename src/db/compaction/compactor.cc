@@ -38,11 +38,6 @@ bool IsInGap(const KeyRange& range, const PlanBounds& job, const Version& versio
          OverlapIn(version, job.level, range).empty();
 }
 
-bool ReadsColdFile(const CompactionPlan& plan, const Version& version) {
-  const BlobFile* const blob = version.blobs().Find(plan.blob_file);
-  return plan.reads_cold_table() || (blob != nullptr && blob->file->place() == TablePlace::kCold);
-}
-
 }  // namespace
 
 Compactor::Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
@@ -309,8 +304,26 @@ std::size_t Compactor::JobsIn(Depth depth) const {
   return static_cast<std::size_t>(std::ranges::count(running_, depth, &RunningJob::depth));
 }
 
-std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
-                                        bool must_free_space) const {
+SchedulingFacts Compactor::CurrentSchedulingFacts() const {
+  const TableTier* const tier = tree_.tables().tier();
+  return {.is_level0_full = IsLevel0Full(),
+          .is_disk_nearly_full = uses_.reserve.is_nearly_full(),
+          .has_range_debt = HasRangeDebt(),
+          .has_damaged_tables = salvager_.has_damaged_tables(),
+          .has_trimmed_history = history_.has_trimmed(),
+          .has_cold_tables = tier != nullptr && tier->has_evicted_tables(),
+          .has_local_limit = setup_.limits.local_bytes_max > 0,
+          .has_merge_operators = setup_.merges != nullptr,
+          .compacts_when_idle = setup_.live->compact_when_idle,
+          .may_write_dense_tables = settling_format_ >= FormatLevel::kDenseTables,
+          .is_closing = is_closing_,
+          .is_backing_off = cold_timing_.is_backing_off(),
+          .load = budget_.load(),
+          .is_budget_overdrawn = budget_.is_overdrawn(),
+          .aged_below = budget_.settles_below()};
+}
+
+std::optional<Decision> Compactor::Pick(Depth depth, const PickRules& rules) const {
   // The deeper levels leave a thread to level 0.
   const std::size_t jobs = JobsIn(depth);
   if (jobs > 0 && (depth == Depth::kLevel0 || jobs + 1 >= setup_.scheduler().threads())) {
@@ -318,16 +331,14 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
   }
   const int first_level = depth == Depth::kLevel0 ? 0 : 1;
   const int last_level = depth == Depth::kLevel0 ? 0 : kLevelCount - 1;
-  const bool may_download = catch_up == nullptr || !HasColdTables();
   std::vector<PlanBounds> running = RunningPlans();
   std::optional<Decision> decision;
   if (auto damaged = salvager_.Pick(first_level, last_level, running);
-      damaged && !must_free_space && (may_download || !damaged->reads_cold_table())) {
+      damaged && !rules.must_free_space &&
+      (rules.cold_inputs != ColdInputs::kAvoided || !damaged->reads_cold_table())) {
     decision = Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
   } else {
     const std::shared_ptr<const Version> version = tree_.version();
-    const TableNumber settles_below =
-        catch_up != nullptr ? catch_up->inherited_below() : budget_.settles_below();
     std::vector<BlobFileId> blob_files;
     std::ranges::transform(running_, std::back_inserter(blob_files), &RunningJob::blob_file);
     decision = PickCompaction(
@@ -339,34 +350,25 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
          .blob_files_in_rewrite = std::move(blob_files),
          .first_level = first_level,
          .last_level = last_level,
-         .load = catch_up != nullptr ? 0 : budget_.load(),
-         .is_minimal = !setup_.live->compact_when_idle && !uses_.reserve.is_nearly_full(),
-         .may_reclaim =
-             catch_up != nullptr ? must_free_space || !IsLevel0Full() : !budget_.is_overdrawn(),
+         .rules = rules,
          .has_range_debt = HasRangeDebt(),
          .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
          .room_bytes = uses_.reserve.room_bytes(),
          .available_bytes = uses_.reserve.available_bytes(),
-         .settles_below = settling_format_ >= FormatLevel::kDenseTables && !IsLevel0Full() &&
-                                  !uses_.reserve.is_nearly_full()
-                              ? settles_below
-                              : TableNumber{},
          .dense_bytes_min = DenseBytesMin(setup_.environment),
          .format = settling_format_,
-         .must_free_space = must_free_space,
-         .may_filter = catch_up == nullptr,
-         .may_fold_operands = catch_up == nullptr || setup_.merges == nullptr,
-         .may_download = may_download,
          .is_at_rest = cold_timing_.is_at_rest()});
   }
-  if (decision && MustPostpone(*decision, depth)) {
-    return std::nullopt;
-  }
-  return decision;
+  return decision && !MustPostpone(*decision, depth, rules) ? decision : std::nullopt;
 }
 
-bool Compactor::MustPostpone(const Decision& decision, Depth depth) const {
-  if (PostponesDownloads(depth) && ReadsColdFile(decision.plan, *tree_.version())) {
+std::optional<Decision> Compactor::PickInBackground(Depth depth) const {
+  return Pick(depth, BackgroundRules(CurrentSchedulingFacts(), depth));
+}
+
+bool Compactor::MustPostpone(const Decision& decision, Depth depth, const PickRules& rules) const {
+  if (rules.cold_inputs == ColdInputs::kPostponed &&
+      ReadsColdFile(decision.plan, *tree_.version())) {
     return true;
   }
   if (JobsIn(depth) == 0) {
@@ -377,23 +379,16 @@ bool Compactor::MustPostpone(const Decision& decision, Depth depth) const {
 }
 
 std::optional<Decision> Compactor::PickForCatchUp(Depth depth, CatchUp& catch_up) const {
-  std::optional<Decision> decision = Pick(depth, &catch_up, /*must_free_space=*/true);
+  const SchedulingFacts facts = CurrentSchedulingFacts();
+  const auto pick = [&](CatchUpGoal goal) FIRN_REQUIRES(mutex_) {
+    return Pick(depth, CatchUpRules(facts, depth, goal, catch_up.inherited_below()));
+  };
+  std::optional<Decision> decision = pick(CatchUpGoal::kSpace);
   if (decision && catch_up.TrySpendOnSpace(*decision)) {
     return decision;
   }
-  decision = Pick(depth, &catch_up);
+  decision = pick(CatchUpGoal::kAnyWork);
   return decision && catch_up.TrySpend(*decision, *tree_.version()) ? decision : std::nullopt;
-}
-
-void Compactor::CorrectBudget(const Decision& decision, const Result<CompactionResult>& result,
-                              CatchUp* catch_up) {
-  const std::uint64_t written = result ? result->bytes_written : 0;
-  const bool has_only_sampled = decision.reason == PickReason::kUnsettled && result && written == 0;
-  if (catch_up == nullptr && (has_only_sampled || decision.reason == PickReason::kReclaim)) {
-    budget_.Spend(static_cast<double>(written) - decision.cost);
-  } else if (catch_up != nullptr && has_only_sampled) {
-    catch_up->RefundLastJob();
-  }
 }
 
 Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) const {
@@ -471,50 +466,92 @@ JobControl Compactor::ControlForCatchUp() {
           .may_call_program = false};
 }
 
-bool Compactor::HasColdTables() const {
-  const TableTier* const tier = tree_.tables().tier();
-  return tier != nullptr && tier->has_evicted_tables();
-}
-
-// Level 0 does not back off while the disk, the memory, a repair or etcd's quota needs it.
-bool Compactor::PostponesDownloads(Depth depth) const {
-  if (is_closing_) {
-    return setup_.limits.local_bytes_max > 0;
-  }
-  return depth == Depth::kLevel0 && cold_timing_.is_backing_off() &&
-         !uses_.reserve.is_nearly_full() && !HasRangeDebt() && !salvager_.has_damaged_tables() &&
-         !history_.has_trimmed();
-}
-
 void Compactor::RunLevel0Task() {
   UpdateAccounts();
   FlushIfThatReleasesHistory();
   FlushIfThatFreesMuch();
-  RunNextJob(Depth::kLevel0);
+  RunBackgroundJob(Depth::kLevel0);
   MutexLock lock(mutex_);
   StartTasks();
 }
 
 void Compactor::RunDeepTask() {
-  RunNextJob(Depth::kDeep);
+  RunBackgroundJob(Depth::kDeep);
   MutexLock lock(mutex_);
   StartTasks();
   --deep_tasks_;
   changed_.NotifyAll();
 }
 
-bool Compactor::RunNextJob(Depth depth, CatchUp* catch_up) {
-  auto taken = TakeDecision(depth, catch_up);
-  if (!taken) {
-    return false;
+// An optional job is charged in advance, or all threads would overdraw the budget. What it has
+// really written replaces that estimate.
+void Compactor::RunBackgroundJob(Depth depth) {
+  std::optional<Decision> decision;
+  RunningJobs::iterator job;
+  {
+    MutexLock lock(mutex_);
+    is_deep_task_queued_ = is_deep_task_queued_ && depth != Depth::kDeep;
+    if (manual_ > 0 || is_suspended_ || !MayStartJob(depth)) {
+      return;
+    }
+    decision = PickInBackground(depth);
+    if (!decision) {
+      return;
+    }
+    job = BeginJob(*decision, depth);
+    if (decision->reason == PickReason::kReclaim || job->is_settling) {
+      budget_.Spend(decision->cost);
+    }
+    StartTasks();
   }
-  auto& [decision, job] = *taken;
+  RunJob(std::move(decision->plan), job, ControlFor(*job),
+         [&](const JobEnd& end) FIRN_REQUIRES(mutex_) {
+           if (end.has_only_sampled || decision->reason == PickReason::kReclaim) {
+             budget_.Spend(static_cast<double>(end.bytes_written) - decision->cost);
+           }
+         });
+}
+
+// The picker avoids cold inputs, but a table may be evicted or found damaged during the job.
+bool Compactor::RunCatchUpJob(Depth depth, CatchUp& catch_up) {
+  const LocalReadScope local;
+  std::optional<Decision> decision;
+  RunningJobs::iterator job;
+  {
+    MutexLock lock(mutex_);
+    decision = MayStartJob(depth) ? PickForCatchUp(depth, catch_up) : std::nullopt;
+    if (!decision) {
+      return false;
+    }
+    job = BeginJob(*decision, depth);
+  }
+  return RunJob(std::move(decision->plan), job, ControlForCatchUp(), [&](const JobEnd& end) {
+    if (end.has_only_sampled) {
+      catch_up.RefundLastJob();
+    }
+  });
+}
+
+bool Compactor::MayStartJob(Depth depth) {
+  return !stopped_ && setup_.live->auto_compaction && StateOf(depth).backoff.IsDue(setup_.Now());
+}
+
+Compactor::RunningJobs::iterator Compactor::BeginJob(const Decision& decision, Depth depth) {
+  ++StateOf(depth).jobs;
+  const auto job = running_.insert(running_.end(), JobFor(decision, depth));
+  AssertIsDisjoint(*job);
+  uses_.memory.Lend(job->borrowed_bytes);
+  return job;
+}
+
+bool Compactor::RunJob(CompactionPlan plan, RunningJobs::iterator job, const JobControl& control,
+                       const std::function<void(const JobEnd&)>& charge) {
   if (job->borrowed_bytes > 0) {
     uses_.memory.SizeCache();
   }
-  const std::vector<TableNumber> inputs = decision.plan.input_numbers();
-  const JobControl control = catch_up != nullptr ? ControlForCatchUp() : ControlFor(*job);
-  const Result<CompactionResult> result = runner_.Run(std::exchange(decision.plan, {}), control);
+  DepthState& state = StateOf(job->depth);
+  const std::vector<TableNumber> inputs = plan.input_numbers();
+  const Result<CompactionResult> result = runner_.Run(std::exchange(plan, {}), control);
   // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
   // stops writes.
   const bool has_yielded =
@@ -522,9 +559,9 @@ bool Compactor::RunNextJob(Depth depth, CatchUp* catch_up) {
   const bool succeeded =
       result.has_value() || has_yielded || salvager_.NoteDamage(result.error(), inputs);
   if (succeeded) {
-    StateOf(depth).backoff.NoteSuccess();
+    state.backoff.NoteSuccess();
   } else {
-    StateOf(depth).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
+    state.backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
     if (result.error().code == ErrorCode::kIo) {
       uses_.background_error.Stop(result.error());
     }
@@ -532,41 +569,19 @@ bool Compactor::RunNextJob(Depth depth, CatchUp* catch_up) {
   {
     MutexLock lock(mutex_);
     uses_.memory.TakeBack(job->borrowed_bytes);
-    running_.erase(job);
-    if (decision.reason == PickReason::kUnsettled) {
+    if (job->is_settling) {
       has_yielded ? budget_.NoteSettlingCancelled(setup_.Now()) : budget_.NoteSettled();
     }
-    CorrectBudget(decision, result, catch_up);
+    const std::uint64_t written = result ? result->bytes_written : 0;
+    charge(
+        {.bytes_written = written, .has_only_sampled = job->is_settling && result && written == 0});
+    running_.erase(job);
     changed_.NotifyAll();
   }
   runner_.DeleteInputs();
   uses_.after_job();
-  --StateOf(depth).jobs;
+  --state.jobs;
   return result.has_value();
-}
-
-std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::TakeDecision(
-    Depth depth, CatchUp* catch_up) {
-  MutexLock lock(mutex_);
-  is_deep_task_queued_ = is_deep_task_queued_ && depth != Depth::kDeep;
-  if (stopped_ || ((manual_ > 0 || is_suspended_) && catch_up == nullptr) ||
-      !setup_.live->auto_compaction || !StateOf(depth).backoff.IsDue(setup_.Now())) {
-    return std::nullopt;
-  }
-  std::optional<Decision> decision =
-      catch_up != nullptr ? PickForCatchUp(depth, *catch_up) : Pick(depth);
-  if (!decision) {
-    return std::nullopt;
-  }
-  ++StateOf(depth).jobs;
-  const auto job = running_.insert(running_.end(), JobFor(*decision, depth));
-  AssertIsDisjoint(*job);
-  uses_.memory.Lend(job->borrowed_bytes);
-  if (catch_up == nullptr && (decision->reason == PickReason::kReclaim || job->is_settling)) {
-    budget_.Spend(decision->cost);  // In advance, or all threads would overdraw it.
-  }
-  StartTasks();
-  return std::pair(*std::move(decision), job);
 }
 
 void Compactor::AssertIsDisjoint(const RunningJob& job) const {
@@ -701,17 +716,11 @@ void Compactor::RunCatchUp(CatchUp& catch_up, const std::function<void()>& flush
     flush();
     UpdateAccountsForCatchUp();
   }
-  while (RunNextCatchUpJob(catch_up)) {
+  while (RunCatchUpJob(Depth::kLevel0, catch_up) || RunCatchUpJob(Depth::kDeep, catch_up)) {
     UpdateAccountsForCatchUp();
   }
   accountant_.ForgetTables();  // Background jobs can read cold tables and fold all operands.
   EndManual();
-}
-
-// The picker avoids cold inputs, but a table may be evicted or found damaged during the job.
-bool Compactor::RunNextCatchUpJob(CatchUp& catch_up) {
-  const LocalReadScope local;
-  return RunNextJob(Depth::kLevel0, &catch_up) || RunNextJob(Depth::kDeep, &catch_up);
 }
 
 Result<CompactionResult> Compactor::Run(const Planner& plan) {

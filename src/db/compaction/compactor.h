@@ -3,7 +3,7 @@
 // Decides which compaction runs when, and leaves the work to PlanRunner. Picks jobs after every
 // flush and compaction. One task keeps the accounts that the picker decides by, and compacts
 // level 0. Jobs in deeper levels run side by side if their bounds do not conflict. Optional
-// jobs draw on the WorkBudget.
+// jobs draw on the WorkBudget. scheduling.h has the rules of each mode.
 //
 // One job of each depth can always run. Further jobs, and threads that merge slices of one, need
 // memory that the budget can lend and ample disk space.
@@ -32,6 +32,7 @@
 #include "db/compaction/picker.h"
 #include "db/compaction/plan_runner.h"
 #include "db/compaction/salvager.h"
+#include "db/compaction/scheduling.h"
 #include "db/compaction/work_budget.h"
 #include "db/compaction/write_controller.h"
 #include "db/compaction/write_rate.h"
@@ -126,7 +127,6 @@ class Compactor {
   void Stop();
 
  private:
-  enum class Depth : std::uint8_t { kLevel0, kDeep };
   // A background job.
   struct RunningJob {
     Depth depth;
@@ -138,13 +138,23 @@ class Compactor {
     bool must_yield = false;  // For settling.
   };
   using RunningJobs = std::list<RunningJob>;
+  struct JobEnd {
+    std::uint64_t bytes_written;
+    bool has_only_sampled;  // It has found that settling would gain nothing.
+  };
 
   Lane lane() const { return needs_priority_ ? kOverdueLane : kCompactionLane; }
   void ChooseLane() FIRN_REQUIRES(mutex_);
   void RunLevel0Task();
   void RunDeepTask();
-  // Returns whether it has finished one.
-  bool RunNextJob(Depth depth, CatchUp* catch_up = nullptr);
+  void RunBackgroundJob(Depth depth);
+  // Returns whether a job has run and succeeded.
+  bool RunCatchUpJob(Depth depth, CatchUp& catch_up);
+  bool MayStartJob(Depth depth) FIRN_REQUIRES(mutex_);
+  RunningJobs::iterator BeginJob(const Decision& decision, Depth depth) FIRN_REQUIRES(mutex_);
+  // Calls `charge` under the mutex, before another job can be picked. Returns whether it succeeded.
+  bool RunJob(CompactionPlan plan, RunningJobs::iterator job, const JobControl& control,
+              const std::function<void(const JobEnd&)>& charge);
   Result<void> BeginManual(const std::optional<KeyRange>& ingested);
   void EndManual();
   void StartTasks() FIRN_REQUIRES(mutex_);
@@ -154,12 +164,9 @@ class Compactor {
                                     const AccountingFacts& facts) const FIRN_REQUIRES(mutex_);
   void UpdateAccounts();
   void UpdateAccountsForCatchUp();
-  bool RunNextCatchUpJob(CatchUp& catch_up);
   bool WouldFlushFreeMuch(double idleness) const;
   void FlushIfThatFreesMuch();
   void FlushIfThatReleasesHistory();
-  std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth,
-                                                                         CatchUp* catch_up);
   RunningJob JobFor(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
   void AssertIsDisjoint(const RunningJob& job) const FIRN_REQUIRES(mutex_);
   std::size_t JobsIn(Depth depth) const FIRN_REQUIRES(mutex_);
@@ -168,9 +175,8 @@ class Compactor {
   bool TryBorrow(std::size_t bytes);
   JobControl ControlFor(RunningJob& job);
   JobControl ControlForCatchUp();
-  bool HasColdTables() const;
-  bool MustPostpone(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
-  bool PostponesDownloads(Depth depth) const FIRN_REQUIRES(mutex_);
+  bool MustPostpone(const Decision& decision, Depth depth, const PickRules& rules) const
+      FIRN_REQUIRES(mutex_);
   bool RaiseSettlingFormat(const Version& version, TableNumber below) FIRN_REQUIRES(mutex_);
   bool LacksTime() const;
   bool MustSettlingYield(const RunningJob& job, std::uint64_t room_at_start) const;
@@ -179,15 +185,15 @@ class Compactor {
   bool MustRunFast() const;
   bool IsLevel0Full() const;
   bool HasRangeDebt() const;
+  SchedulingFacts CurrentSchedulingFacts() const FIRN_REQUIRES(mutex_);
   // Returns the best job of that depth that may start now.
-  std::optional<Decision> Pick(Depth depth, const CatchUp* catch_up = nullptr,
-                               bool must_free_space = false) const FIRN_REQUIRES(mutex_);
+  std::optional<Decision> Pick(Depth depth, const PickRules& rules) const FIRN_REQUIRES(mutex_);
+  std::optional<Decision> PickInBackground(Depth depth) const FIRN_REQUIRES(mutex_);
   std::optional<Decision> PickForCatchUp(Depth depth, CatchUp& catch_up) const
       FIRN_REQUIRES(mutex_);
-  // Replaces the estimated cost of a job that has ended.
-  void CorrectBudget(const Decision& decision, const Result<CompactionResult>& result,
-                     CatchUp* catch_up) FIRN_REQUIRES(mutex_);
-  bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) { return Pick(depth).has_value(); }
+  bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) {
+    return PickInBackground(depth).has_value();
+  }
   struct DepthState {
     Backoff backoff{};                 // For failed jobs.
     std::atomic<std::size_t> jobs{0};  // Until their inputs are deleted.

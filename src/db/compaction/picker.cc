@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "db/compaction/layout_policy.h"
 #include "db/compaction/settling.h"
 #include "db/compaction/stack_picker.h"
 #include "db/version/disk_shares.h"
@@ -43,12 +44,6 @@ constexpr std::uint64_t kSettlingWeightMax = std::uint64_t{32} << 20;
 constexpr double kDrainedBlobGarbage = 7;
 // A download takes no space in the bucket, unlike the upload of each byte written.
 constexpr double kDownloadPrice = 0.5;
-// In a tiered level 0, a table is small below this fraction of the mean size that fills the level.
-constexpr double kSmallRunShare = 0.75;
-// A seek makes a request for each cold table of level 0. At rest, a level 0 of small flushes thus
-// returns to the number of tables in the options, if it has this many bytes for each one below it.
-constexpr double kNewBytesAtRest = 0.25;
-constexpr unsigned kLevel0GrowthUnderLoad = 6;  // See LevelLimits::For.
 
 bool IsColdInput(const TableFile& table) { return table.place() == TablePlace::kCold; }
 
@@ -102,7 +97,11 @@ struct Candidate {
 
 class Picker {
  public:
-  explicit Picker(const PickerInputs& inputs) : in_(inputs), version_(inputs.version) {
+  explicit Picker(const PickerInputs& inputs)
+      : in_(inputs),
+        rules_(inputs.rules),
+        policy_(LayoutPolicyFor(inputs)),
+        version_(inputs.version) {
     double garbage = 0;
     double all = 0;
     for (int level = 0; level <= version_.deepest_level(); ++level) {
@@ -116,8 +115,7 @@ class Picker {
       garbage += GarbageIn(blob);
     }
     garbage_bytes_ = garbage;
-    // The garbage of a tiered store is mostly not on this disk.
-    const double room = is_tiered() ? all : static_cast<double>(in_.room_bytes);
+    const auto room = static_cast<double>(policy_.room_bytes);
     is_space_scarce_ = garbage > std::min(all - garbage, room) *
                                      std::lerp(kGarbageUnderLoad, kGarbageAtRest, eagerness());
   }
@@ -127,7 +125,7 @@ class Picker {
       OfferObsolete(level);
       level == 0 ? OfferLevel0() : OfferSortedLevel(level);
     }
-    if (in_.last_level > 0 && is_tiered()) {
+    if (in_.last_level > 0 && policy_.has_stacks) {
       OfferStackStep();
     }
     // Settling tables drains blob files, which would be rewritten again and again meanwhile.
@@ -138,7 +136,7 @@ class Picker {
         (is_space_scarce_ || is_disk_full() || eagerness() > 0)) {
       OfferBlobFiles();
     }
-    if (in_.must_free_space) {
+    if (rules_.must_free_space) {
       std::erase_if(candidates_, [this](const Candidate& each) { return !FreesEnough(each); });
     }
     std::vector<std::tuple<PickReason, bool, double, double, std::size_t>> ranks;
@@ -155,7 +153,7 @@ class Picker {
       const Candidate& best = candidates_[std::get<std::size_t>(rank)];
       std::optional<CompactionPlan> plan = best.plan();
       if (plan && MayRun(*plan)) {
-        if (is_tiered()) {
+        if (policy_.has_stacks) {
           FitToStacks(*plan, version_);
         }
         return Decision{best.reason, best.gain, best.cost, *std::move(plan)};
@@ -165,19 +163,9 @@ class Picker {
   }
 
  private:
-  double idleness() const { return in_.is_minimal ? 0 : 1 - in_.load; }
+  double idleness() const { return rules_.idleness(); }
+  double eagerness() const { return policy_.eagerness; }
   bool is_disk_full() const { return in_.room_bytes == 0; }
-  bool is_tiered() const { return in_.limits.is_tiered; }
-  std::uint64_t uninstalled_bytes_max() const {
-    return DiskShares(in_.limits.local_bytes_max).uninstalled_bytes();
-  }
-  // The weight of the gains that further writes would bring anyway. An idle disk is free, but
-  // transfers never are.
-  double eagerness() const { return is_tiered() ? 0 : idleness(); }
-  // Under tiered limits, the transfers would cost more than settling saves.
-  bool settles() const {
-    return in_.settles_below != TableNumber{} && !in_.is_minimal && !is_tiered();
-  }
   bool FreesEnough(const Candidate& candidate) const {
     constexpr double kFreedBytesMin = 256 << 10;  // Less is not worth the syncs.
     return candidate.reason == PickReason::kObsolete ||
@@ -190,17 +178,15 @@ class Picker {
                                 [&](const auto& other) { return bounds.ConflictsWith(other); });
   }
   bool MayRun(const CompactionPlan& plan) const {
-    if (plan.kind == PlanKind::kBlobRewrite) {
-      return in_.may_download || !IsColdInput(*version_.blobs().Find(plan.blob_file)->file);
-    }
-    return IsAllowed(plan.bounds()) && (in_.may_download || !plan.reads_cold_table());
+    return (plan.kind == PlanKind::kBlobRewrite || IsAllowed(plan.bounds())) &&
+           (rules_.cold_inputs != ColdInputs::kAvoided || !ReadsColdFile(plan, version_));
   }
   const TableAccount& AccountOf(const TableFile& table) const {
     const auto found = in_.accounts.find(table.meta().name.number);
     return found == in_.accounts.end() ? no_account_ : found->second;
   }
   double GarbageIn(const TableFile& table) const {
-    return in_.is_minimal ? AccountOf(table).expired : AccountOf(table).garbage;
+    return rules_.is_minimal ? AccountOf(table).expired : AccountOf(table).garbage;
   }
   double LiveBytesIn(const BlobFile& blob) const {
     return static_cast<double>(in_.blob_accounts != nullptr ? LiveBytesOf(blob, *in_.blob_accounts)
@@ -211,11 +197,10 @@ class Picker {
   }
   double GarbageBelow(const TableFile& table) const {
     const TableAccount& account = AccountOf(table);
-    // The sampling errors of many tables must not add up to a reason for downloads.
-    const double margin = is_tiered() ? 2 : 1;
     const double replacements =
-        (1 - eagerness()) * margin * static_cast<double>(table.data_bytes());
-    return in_.is_minimal ? 0 : account.deleted + std::max(0.0, account.overwritten - replacements);
+        (1 - eagerness()) * policy_.overwritten_margin * static_cast<double>(table.data_bytes());
+    return rules_.is_minimal ? 0
+                             : account.deleted + std::max(0.0, account.overwritten - replacements);
   }
   double HistoryFreedBy(const TableFile& table, bool moves_down) const {
     const TableAccount& account = AccountOf(table);
@@ -225,7 +210,7 @@ class Picker {
   // Operands fold where they meet their value, or where nothing lies below them.
   double OperandGain(const TableFile& table, bool moves_down) const {
     const TableAccount& account = AccountOf(table);
-    const bool folds = in_.may_fold_operands && (moves_down || account.is_bottommost);
+    const bool folds = rules_.may_fold_operands && (moves_down || account.is_bottommost);
     return folds ? eagerness() * kOperandPrice * account.operand_bytes : 0;
   }
 
@@ -251,7 +236,7 @@ class Picker {
       tombstone_bytes += source.moves_down ? account.tombstone_bytes : 0;
       is_aged = is_aged || (is_rewritten && account.is_aged);
       candidate.gain += OperandGain(*table, source.moves_down);
-      if (source.moves_down && !in_.is_minimal &&
+      if (source.moves_down && !rules_.is_minimal &&
           AreTombstonesDense(about.tombstone_count, about.entry_count)) {
         candidate.gain += kSkippedPrice * (account.tombstone_bytes + price * account.deleted);
       }
@@ -265,7 +250,7 @@ class Picker {
     candidate.gain +=
         (is_space_scarce_ ? (freed + history) * kScarceSpacePrice
                           : freed * price + history * history_price) +
-        (is_aged && in_.may_filter ? candidate.cost + 1 : 0) +
+        (is_aged && rules_.may_filter ? candidate.cost + 1 : 0) +
         (in_.has_range_debt ? 1 : idleness()) * range_tombstones * kRangeTombstoneGain;
     if (in_.has_range_debt && range_tombstones > 0) {
       candidate.reason = PickReason::kRangeDebt;
@@ -277,7 +262,7 @@ class Picker {
 
   void Offer(Candidate candidate) {
     if ((is_disk_full() && candidate.frees_local_space) ||
-        (in_.may_reclaim && candidate.gain > 0 && candidate.gain >= candidate.cost)) {
+        (rules_.may_reclaim && candidate.gain > 0 && candidate.gain >= candidate.cost)) {
       candidates_.push_back(std::move(candidate));
     }
   }
@@ -331,7 +316,7 @@ class Picker {
     }
     const bool is_full = Fullness(version_, 0, in_.limits) >= 1;
     const double settling_gain = kSettlingPrice * WeightDueToSettle(version_.tables(0));
-    if (is_full || is_tiered() || idleness() > 0 || settling_gain > 0) {
+    if (!policy_.awaits_reason_to_move_isolated || is_full || idleness() > 0 || settling_gain > 0) {
       OfferIsolated();
     }
     const TableList tables = MovableTables(version_, 0);
@@ -343,12 +328,18 @@ class Picker {
     const bool is_small = own.weight < 4 * static_cast<double>(in_.limits.small_table_bytes);
     const double gain = own.weight * (is_small ? kSmallLevel0Price : kLevel0Price);
     const double cost = mass.bytes + mass.saved;  // Dense tables take no less time.
-    if (is_tiered() ? WeighTieredLevel0(own, mass, is_full)
-                    : is_full && (gain >= cost || !OfferSmallRuns(version_.tables(0)))) {
+    const Level0Verdict verdict = JudgeLevel0(in_, {.weight = own.weight,
+                                                    .target_weight = mass.weight - own.weight,
+                                                    .is_worth_moving = gain >= cost});
+    if (verdict.moves_down()) {
       candidates_.push_back({PickReason::kLevel0Full, gain, cost, plan});
+    } else if (const std::size_t count = verdict.combined_tables; count > 0) {
+      OfferNewest(count, PickReason::kSmallRuns, FilesSavedBy(count));
     }
-    if (is_full && !in_.may_download) {
-      OfferLocalRuns();
+    if (is_full && rules_.cold_inputs == ColdInputs::kAvoided) {
+      if (const std::size_t count = LocalRunsToCombine(in_); count > 0) {
+        OfferNewest(count, PickReason::kLevel0Full, 0);
+      }
     }
     if (tables.empty()) {
       return;
@@ -365,39 +356,10 @@ class Picker {
   double WeightDueToSettle(TableSpan tables) const {
     std::uint64_t weight = 0;
     for (const auto& table : tables) {
-      weight += settles() && MaySettle(*table, in_.dense_bytes_min) ? table->meta().weight() : 0;
+      weight +=
+          policy_.settles && MaySettle(*table, in_.dense_bytes_min) ? table->meta().weight() : 0;
     }
     return static_cast<double>(weight);
-  }
-
-  // Returns whether level 0 must move down. Until then, small tables are combined before they turn
-  // cold, so that the limit on their number leaves room for enough bytes.
-  bool WeighTieredLevel0(const Mass& own, const Mass& with_targets, bool is_full) {
-    Mass below{.weight = with_targets.weight - own.weight};
-    for (int level = 2; level <= version_.deepest_level(); ++level) {
-      below.Add(OverlapIn(version_, level, RangeOf(version_.tables(0))));
-    }
-    const TableSpan level0 = version_.tables(0);
-    const double tables_max = in_.limits.level0_tables_max;
-    const double goal = kNewBytesPerRewritten * below.weight;
-    if (own.weight >= goal && (is_full || level0.size() > 1)) {
-      return true;
-    }
-    if (in_.is_at_rest && !in_.is_minimal && own.weight >= kNewBytesAtRest * below.weight &&
-        level0.size() > in_.limits.level0_tables_max / kLevel0GrowthUnderLoad) {
-      return true;
-    }
-    const double share =
-        std::min(goal, static_cast<double>(in_.limits.level0_bytes_max)) / tables_max;
-    const TableSpan small(level0.begin(), std::ranges::find_if(level0, [&](const auto& table) {
-                            return static_cast<double>(table->meta().weight()) >=
-                                       kSmallRunShare * share ||
-                                   (!is_full && IsColdInput(*table));
-                          }));
-    const bool are_many = Mass().Add(small).weight >= 2 * kSmallRunShare * share ||
-                          3 * static_cast<double>(small.size()) >= tables_max;
-    const bool combines = (is_full || are_many) && OfferSmallRuns(small);
-    return is_full && !combines;
   }
 
   void OfferStackStep() {
@@ -407,14 +369,14 @@ class Picker {
                            }});
   }
 
-  // As after a sequential fill. A table that overlaps stacks has to be cut to fit them.
+  // As after a sequential fill.
   void OfferIsolated() {
     const TableList& level0 = version_.tables(0);
     TableList tables = WithoutDamaged(level0);
     std::erase_if(tables, [&](const auto& table) {
       const KeyRange range = RangeOf(TableSpan(&table, 1));
       const auto overlaps = [&range](const auto& other) { return range.Overlaps(other->meta()); };
-      for (int level = 1; level <= (is_tiered() ? version_.deepest_level() : 1); ++level) {
+      for (int level = 1; level <= policy_.isolated_down_to; ++level) {
         if (!OverlapIn(version_, level, range).empty()) {
           return true;
         }
@@ -430,55 +392,11 @@ class Picker {
     }
   }
 
-  // Takes the newest tables, up to one that is much larger than all of them. A byte is thus
-  // rewritten a logarithmic number of times. Returns false if level 0 has to move down instead.
-  bool OfferSmallRuns(TableSpan level0) {
-    if (in_.limits.is_fixed || version_.bytes(0) >= in_.limits.level0_bytes_max ||
-        !Obstacles(version_, 0).empty()) {
-      return false;
-    }
-    std::size_t count = 0;
-    std::uint64_t bytes = 0;
-    for (std::uint64_t entries = 0; count < level0.size(); ++count) {
-      const TableMeta& next = level0[count]->meta();
-      entries += next.properties.entry_count;
-      if (entries > in_.table_entries_max || (count >= 2 && next.bytes() > 2 * bytes) ||
-          bytes + next.bytes() > uninstalled_bytes_max()) {
-        break;
-      }
-      bytes += next.bytes();
-    }
-    if (count >= 2) {
-      candidates_.push_back(
-          {PickReason::kSmallRuns, FilesSavedBy(count), static_cast<double>(bytes),
-           [this, tables = level0.first(count)] { return PlanInPlace(version_, 0, tables); }});
-    }
-    return count >= 2;
-  }
-
-  // The last resort for a full level 0 that cannot move down without a download. Combines the
-  // newest local tables, so that each remaining one is over twice as large as all newer ones
-  // together. Their number is then logarithmic, and so is the number of rewrites even if level 0
-  // stays full.
-  void OfferLocalRuns() {
-    const TableSpan level0 = version_.tables(0);
-    std::size_t count = 0;
-    std::uint64_t newer_bytes = 0;
-    std::uint64_t entries = 0;
-    for (std::size_t i = 0; i < level0.size() && !IsColdInput(*level0[i]); ++i) {
-      const TableMeta& table = level0[i]->meta();
-      entries += table.properties.entry_count;
-      if (entries <= in_.table_entries_max && table.bytes() <= 2 * newer_bytes) {
-        count = i + 1;
-      }
-      newer_bytes += table.bytes();
-    }
-    if (count >= 2 && Obstacles(version_, 0).empty()) {
-      const TableSpan tables = level0.first(count);
-      candidates_.push_back({.reason = PickReason::kLevel0Full,
-                             .cost = Mass().Add(tables).bytes,
-                             .plan = [this, tables] { return PlanInPlace(version_, 0, tables); }});
-    }
+  // Combines the newest tables of level 0.
+  void OfferNewest(std::size_t count, PickReason reason, double gain) {
+    const TableSpan tables = TableSpan(version_.tables(0)).first(count);
+    candidates_.push_back({reason, gain, Mass().Add(tables).bytes,
+                           [this, tables] { return PlanInPlace(version_, 0, tables); }});
   }
 
   double FilesSavedBy(std::size_t tables) const {
@@ -493,7 +411,9 @@ class Picker {
       staying -= job.level == level ? static_cast<double>(job.leaving_bytes) : 0;
     }
     const double fullness =
-        is_tiered() ? 0 : staying / static_cast<double>(TargetBytes(version_, level, in_.limits));
+        policy_.has_stacks
+            ? 0
+            : staying / static_cast<double>(TargetBytes(version_, level, in_.limits));
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (IsDamaged(*all[i])) {
         continue;
@@ -502,8 +422,8 @@ class Picker {
       const Mass own = Mass().Add(table);
       OfferGain({level, table, false}, own,
                 [=, this] { return PlanInPlace(version_, level, table); });
-      if (!in_.is_minimal && i + kNeighbours <= all.size() &&
-          own.weight < FilesSavedBy(kNeighbours)) {
+      if (!rules_.is_minimal && level >= policy_.combines_neighbours_from &&
+          i + kNeighbours <= all.size() && own.weight < FilesSavedBy(kNeighbours)) {
         OfferNeighbours(level, all.subspan(i, kNeighbours));
       }
       const TableAccount& account = AccountOf(*all[i]);
@@ -528,9 +448,6 @@ class Picker {
 
   // No table may outweigh the others, or it would be rewritten for each small newcomer.
   void OfferNeighbours(int level, TableSpan tables) {
-    if (is_tiered() && level < version_.deepest_level()) {
-      return;  // The output would be cut again to fit the stacks.
-    }
     const Mass mass = Mass().Add(tables);
     std::uint64_t entries = 0;
     for (const auto& table : tables) {
@@ -546,7 +463,7 @@ class Picker {
   }
 
   bool MaySettle(const TableFile& file, std::uint64_t bytes_min) const {
-    return file.meta().name.number < in_.settles_below &&
+    return file.meta().name.number < rules_.settles_below &&
            IsUnsettled(file, bytes_min, in_.format) && !IsColdInput(file) &&
            file.meta().bytes() <= in_.room_bytes / 4;
   }
@@ -561,7 +478,8 @@ class Picker {
       weight += table.weight();
       entries += table.properties.entry_count;
       if (count > 0 &&
-          (weight > std::min({kSettlingWeightMax, in_.room_bytes / 4, uninstalled_bytes_max()}) ||
+          (weight > std::min({kSettlingWeightMax, in_.room_bytes / 4,
+                              DiskShares(in_.limits.local_bytes_max).uninstalled_bytes()}) ||
            entries > in_.table_entries_max ||
            !AreInOneKeyspace(tables[0]->meta().smallest_key(), table.largest_key()))) {
         break;
@@ -584,7 +502,7 @@ class Picker {
   // Offers the deepest tables that may settle, or else a blob file. Returns whether there are such
   // tables with separated values.
   bool OfferSettling() {
-    if (!settles()) {
+    if (!policy_.settles) {
       return false;
     }
     const auto offer = [this](std::uint64_t uncompressed_bytes, CompactionPlan plan) {
@@ -649,6 +567,8 @@ class Picker {
   }
 
   const PickerInputs& in_;
+  const PickRules& rules_;
+  const LayoutPolicy policy_;
   const Version& version_;
   const TableAccount no_account_{};
   double garbage_bytes_ = 0;

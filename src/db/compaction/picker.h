@@ -4,8 +4,7 @@
 // cost that it removes, and a cost, which is the bytes that it writes. A level that is over its
 // limit gives up its best candidate, whatever that costs. Any other must gain at least its cost.
 // Space is worth more as the disk fills, and any cost once it is full.
-// A cold input adds its download to the cost. Under tiered limits, overwritten data is no gain:
-// level 0 waits until it outweighs the rest, and deeper levels follow stack_picker.h.
+// A cold input adds its download to the cost. layout_policy.h has what differs under tiered limits.
 //
 // Pure: no clock, I/O or state, so golden tests can record every decision. The time is linear in
 // the number of tables, times its logarithm.
@@ -23,6 +22,31 @@
 
 namespace firn {
 
+// What becomes of the best job if it would download an input.
+enum class ColdInputs : std::uint8_t {
+  kRead,
+  kPostponed,  // No other job takes its place.
+  kAvoided,    // The next best job runs instead.
+};
+
+// What the caller's mode allows (scheduling.h).
+struct PickRules {
+  // See WriteRate::load. The higher it is, the less a gain counts that the levels will bring
+  // anyway.
+  double load = 1;
+  // Options::compact_when_idle is off: only gains count that no other compaction would reach.
+  bool is_minimal = false;
+  bool may_reclaim = true;
+  TableNumber settles_below{};  // Files with a smaller number may settle (settling.h).
+  // Admits only jobs that free at least what they write, or anything on a full disk.
+  bool must_free_space = false;
+  bool may_filter = true;
+  bool may_fold_operands = true;
+  ColdInputs cold_inputs = ColdInputs::kRead;
+
+  double idleness() const { return is_minimal ? 0 : 1 - load; }
+};
+
 struct PickerInputs {
   const Version& version;
   const LevelLimits& limits;
@@ -33,27 +57,14 @@ struct PickerInputs {
   // The levels that the plan may start from. Blob files belong to the last.
   int first_level = 0;
   int last_level = kLevelCount - 1;
-  // See WriteRate::load. The higher it is, the less a gain counts that the levels will bring
-  // anyway.
-  double load = 1;
-  // Options::compact_when_idle is off: only gains count that no other compaction would reach.
-  bool is_minimal = false;
-  bool may_reclaim = true;      // False while the WorkBudget is overdrawn.
+  PickRules rules{};
   bool has_range_debt = false;  // Range tombstones exceed their share of the memory.
   std::uint64_t table_entries_max = UINT64_MAX;  // The most that fit in one output.
   // The disk space that is left for puts, and for a compaction, which may also use the reserve.
   std::uint64_t room_bytes = UINT64_MAX;
   std::uint64_t available_bytes = UINT64_MAX;
-  // Files of this size and with a smaller number may settle (settling.h).
-  TableNumber settles_below{};
-  std::uint64_t dense_bytes_min = 0;
+  std::uint64_t dense_bytes_min = 0;  // A smaller file does not settle.
   FormatLevel format = kNewestFormat;
-  // Admits only jobs that free at least what they write, or anything on a full disk.
-  bool must_free_space = false;
-  // What the job may do. One that catches up is restricted (catch_up.h).
-  bool may_filter = true;
-  bool may_fold_operands = true;
-  bool may_download = true;
   bool is_at_rest = false;  // See cold_timing.h.
 };
 

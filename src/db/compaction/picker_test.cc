@@ -11,6 +11,7 @@
 
 #include "base/printable.h"
 #include "db/compaction/backlog.h"
+#include "db/compaction/layout_policy.h"
 #include "golden/golden.h"
 
 namespace firn::picker_test {
@@ -75,6 +76,7 @@ KeyRange ParseRange(const std::string& word) {
 //             history= history-below= obsolete=1 aged=1]
 //   pick [effort=least|load|rest] [running=1-2:a..f] [budget=spent] [range-debt=1]
 //        [settles-below=N] [room=N] [rewriting=BLOB]; files settle from 500 bytes on
+//   judge-level0 [worth=1] [at-rest=1]
 //   oldest-of-level0 BYTES, plan-level N, plan-range [from..to], debt, targets, pressure
 //   [merges=off]
 class Shape {
@@ -101,6 +103,9 @@ class Shape {
     }
     if (command.name == "pick") {
       return Pick(command);
+    }
+    if (command.name == "judge-level0") {
+      return JudgeLevel0(command);
     }
     if (command.name == "targets") {
       std::string text = "L1 to L4:";
@@ -143,9 +148,9 @@ class Shape {
     PickerInputs inputs{.version = *version_,
                         .limits = limits,
                         .accounts = accounts_,
-                        .load = effort == "rest" ? 0.0 : 1.0,
-                        .is_minimal = effort == "least",
-                        .may_reclaim = command.Get("budget") != "spent",
+                        .rules = {.load = effort == "rest" ? 0.0 : 1.0,
+                                  .is_minimal = effort == "least",
+                                  .may_reclaim = command.Get("budget") != "spent"},
                         .has_range_debt = command.Get("range-debt") == "1"};
     if (const std::string running = command.Get("running"); !running.empty()) {
       inputs.running.push_back({running[0] - '0', running[2] - '0', ParseRange(running.substr(4))});
@@ -156,10 +161,28 @@ class Shape {
     if (const std::string room = command.Get("room"); !room.empty()) {
       inputs.room_bytes = std::stoull(room);
     }
-    inputs.settles_below = {std::stoull(command.Get("settles-below", "0"))};
+    inputs.rules.settles_below = {std::stoull(command.Get("settles-below", "0"))};
     inputs.dense_bytes_min = 500;
     const std::optional<Decision> decision = PickCompaction(inputs);
     return decision ? Describe(*decision) : "nothing";
+  }
+
+  std::string JudgeLevel0(const golden::Command& command) const {
+    constexpr std::array kReasons = {"has room", "too light to move",       "many small tables",
+                                     "full",     "outweighs deeper levels", "at rest"};
+    const LevelLimits limits = limits_.For(*version_);
+    const Level0Verdict verdict =
+        firn::JudgeLevel0({.version = *version_,
+                           .limits = limits,
+                           .accounts = accounts_,
+                           .is_at_rest = command.Get("at-rest") == "1"},
+                          {.weight = static_cast<double>(version_->bytes(0)),
+                           .target_weight = static_cast<double>(version_->bytes(1)),
+                           .is_worth_moving = command.Get("worth") == "1"});
+    return kReasons.at(static_cast<std::size_t>(verdict.reason)) +
+           (verdict.moves_down()          ? ": moves down"
+            : verdict.combined_tables > 0 ? ": combines " + std::to_string(verdict.combined_tables)
+                                          : std::string());
   }
 
   std::optional<CompactionPlan> Plan(const golden::Command& command) {
@@ -260,6 +283,12 @@ class Shape {
 TEST(Picker, MatchesGoldenFile) {
   Shape shape;
   golden::RunFile("src/db/compaction/testdata/picker.golden",
+                  [&shape](const golden::Command& command) { return shape.Run(command); });
+}
+
+TEST(Picker, NamesTheReasonOfEachVerdictOnLevel0) {
+  Shape shape;
+  golden::RunFile("src/db/compaction/testdata/level0.golden",
                   [&shape](const golden::Command& command) { return shape.Run(command); });
 }
 

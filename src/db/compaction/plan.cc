@@ -141,6 +141,11 @@ TableSpan CompactionPlan::ReplacedInParts() const {
   return replaces ? TableSpan(inputs.back().tables) : TableSpan();
 }
 
+bool ReadsColdFile(const CompactionPlan& plan, const Version& version) {
+  const BlobFile* const blob = version.blobs().Find(plan.blob_file);
+  return plan.reads_cold_table() || (blob != nullptr && blob->file->place() == TablePlace::kCold);
+}
+
 KeyRange RangeOf(TableSpan tables) {
   KeyRange range;
   for (const auto& table : tables) {

@@ -97,6 +97,9 @@ struct CompactionPlan {
   TableSpan ReplacedInParts() const;
 };
 
+// Whether the job would download a table or a blob file.
+bool ReadsColdFile(const CompactionPlan& plan, const Version& version);
+
 KeyRange RangeOf(TableSpan tables);
 // Like Version::Overlapping for a sorted level, in logarithmic time.
 TableSpan OverlapIn(const Version& version, int level, const KeyRange& range);

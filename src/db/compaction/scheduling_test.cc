@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/scheduling.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+
+#include "golden/golden.h"
+
+namespace firn::scheduling_test {
+namespace {
+
+// Names what differs from the rules of an idle store's background jobs.
+std::string Describe(const PickRules& rules) {
+  std::string text = "settles below " + std::to_string(rules.settles_below.value);
+  text += rules.load > 0 ? ", under load" : "";
+  text += rules.is_minimal ? ", minimal" : "";
+  text += rules.may_reclaim ? "" : ", no optional jobs";
+  text += rules.must_free_space ? ", must free space" : "";
+  text += rules.may_filter ? "" : ", no filter";
+  text += rules.may_fold_operands ? "" : ", no folding";
+  text += rules.cold_inputs == ColdInputs::kPostponed ? ", postpones downloads" : "";
+  text += rules.cold_inputs == ColdInputs::kAvoided ? ", avoids downloads" : "";
+  return text;
+}
+
+// "background FACT…" or "catch-up FACT…". Files below 5 have aged, and those below 9 are inherited.
+std::string Run(const golden::Command& command) {
+  const auto has = [&command](const char* word) {
+    return std::ranges::count(command.words, word) > 0;
+  };
+  const SchedulingFacts facts{.is_level0_full = has("level0-full"),
+                              .is_disk_nearly_full = has("disk-nearly-full"),
+                              .has_range_debt = has("range-debt"),
+                              .has_damaged_tables = has("damage"),
+                              .has_trimmed_history = has("trimmed-history"),
+                              .has_cold_tables = has("cold-tables"),
+                              .has_local_limit = has("local-limit"),
+                              .has_merge_operators = has("merge-operators"),
+                              .compacts_when_idle = !has("not-when-idle"),
+                              .may_write_dense_tables = !has("no-dense-tables"),
+                              .is_closing = has("closing"),
+                              .is_backing_off = has("backing-off"),
+                              .load = has("load") ? 1.0 : 0.0,
+                              .is_budget_overdrawn = has("overdrawn"),
+                              .aged_below = {5}};
+  const Depth depth = has("deep") ? Depth::kDeep : Depth::kLevel0;
+  const CatchUpGoal goal = has("for-space") ? CatchUpGoal::kSpace : CatchUpGoal::kAnyWork;
+  return Describe(command.name == "background" ? BackgroundRules(facts, depth)
+                                               : CatchUpRules(facts, depth, goal, {9}));
+}
+
+TEST(Scheduling, MatchesGoldenFile) {
+  golden::RunFile("src/db/compaction/testdata/scheduling.golden", scheduling_test::Run);
+}
+
+}  // namespace
+}  // namespace firn::scheduling_test
