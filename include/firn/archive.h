@@ -67,7 +67,6 @@ struct ArchiveOptions {
   //   tables and the backlog then stay on the disk.
   // - A bulk load stays on the disk until it is finished and uploaded.
   // - A write that is larger than a memtable needs about six times its size.
-  // - A compaction of merge operands keeps all its outputs, which is up to 3 GB by default.
   // - An open iterator keeps the local tables that compactions have replaced since it began.
   // - After you set or lower the limit, the directory keeps its size until its tables are uploaded.
   //   Each running compaction then still needs room for one old table.
@@ -76,8 +75,9 @@ struct ArchiveOptions {
   //   the directory grows by the excess, and an event reports that.
   //
   // Once the data exceeds half of the limit, compactions save transfers rather than space. To keep
-  // the usual compactions, set level1_bytes_max. Close cancels a compaction of cold tables, so a
-  // program that runs only briefly should now and then keep the database open for a few minutes.
+  // the usual compactions, set level1_bytes_max. In a program that runs briefly, Close may
+  // download cold tables to compact them, in addition to its uploads. It starts no download
+  // after `close_timeout`, but awaits one that runs.
   // Scans and compactions read ahead, which can exceed the memory budget by an eighth.
   std::uint64_t local_bytes_max = 0;
 

@@ -181,7 +181,7 @@ class Database {
   // Keep jobs that clean up logs away from the directory. Open returns kCorruption if a WAL file
   // with synced writes was deleted. It can miss that loss if the power failed within about half a
   // minute of the file's first sync, or if an earlier release wrote the file and crashed. In
-  // programs that run briefly, an occasional Open is as slow as a compaction: see Close.
+  // programs that run briefly, an occasional Open also compacts: see Close.
   //
   // Opening a cluster takes a few round trips, and fails at once if every address refuses
   // connections, unless the URL has `open_timeout`. It needs a member that knows a leader. A wrong
@@ -261,10 +261,11 @@ class Database {
   // is disabled or would take long to replay. Blocks until running compactions have stopped at
   // their next block.
   //
-  // In programs that run briefly, an occasional Close or Open takes as long as a whole compaction,
-  // because it compacts the files of earlier runs. Allow for that in your timeouts:
-  // Options::background_bytes_per_second does not apply. Those compactions call no compaction
-  // filter or merge operator, so call CompactRange now and then if you depend on one to free space.
+  // In programs that run briefly, an occasional Close or Open compacts the files of earlier runs:
+  // 16 MiB or up to 64 times what the run wrote, and 256 MiB more if that frees much space. A kill
+  // keeps most of that work. Options::background_bytes_per_second does not apply. Those compactions
+  // call no compaction filter or merge operator, so call CompactRange now and then if you depend on
+  // one to free space.
   //
   // On a cluster, Close gives the writes in flight half a second. Writes that are still unanswered
   // then end with kUnknownOutcome.

@@ -4,6 +4,7 @@
 // the directory may have parted from that copy, and may bring back writes that the WAL has lost.
 #pragma once
 
+#include <chrono>
 #include <functional>
 
 #include "base/strong_id.h"
@@ -31,8 +32,8 @@ class LogCopy {
   virtual void OnRecovered(const RecoveryNote& first,
                            std::function<ManifestNumber()> current_manifest) = 0;
   // Call between OnClosing and OnClosed. Runs `work` only if the copy has every write. Its time
-  // does not count towards the timeout for closing.
-  virtual void RunIfArchived(const std::function<void()>& work) = 0;
+  // does not count towards the timeout for closing, but `work` is told how much of that is left.
+  virtual void RunIfArchived(const std::function<void(std::chrono::nanoseconds)>& work) = 0;
 };
 
 }  // namespace firn

@@ -257,7 +257,11 @@ void PrimaryEngine::CatchUpBeforeClosing() {
   }
   flusher_.set_may_call_program(false);
   if (auto* const archive = dynamic_cast<LogCopy*>(observer())) {
-    archive->RunIfArchived([this] { RunCatchUp(*catch_up_); });
+    // The store has just taken this run's writes, so it is likely to answer.
+    archive->RunIfArchived([this](std::chrono::nanoseconds patience) {
+      catch_up_->AllowDownloadsUntil(state_.setup.Now() + patience);
+      RunCatchUp(*catch_up_);
+    });
   } else {
     RunCatchUp(*catch_up_);
   }

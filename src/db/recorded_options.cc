@@ -19,6 +19,8 @@
 namespace firn {
 namespace {
 
+constexpr std::string_view kFormatName = "format_level=";
+
 // The open refuses an enumerator that has no name, but only after this call.
 std::string FormatRecordedValue(const OptionField& field) {
   const OptionValue value = field.Get();
@@ -42,12 +44,17 @@ OptionValue ParseRecordedValue(std::string_view text) {
   return std::string(text);
 }
 
-FormatLevel FormatLevelOf(const VersionEdit& tree) {
-  FormatLevel level = FormatLevel::kBlobFiles;
-  for (const VersionEdit::Added& added : tree.added) {
-    level = std::max(level, added.table.dense_format());
+// Release 0.5.0 was the first with a record, and does not name its format.
+FormatLevel FormatOfWriter(std::string_view record) {
+  for (const std::string& line : ListItems(record, '\n')) {
+    if (line.starts_with(kFormatName)) {
+      const OptionValue value = ParseRecordedValue(line.substr(kFormatName.size()));
+      if (const auto* const level = std::get_if<std::uint64_t>(&value)) {
+        return FormatLevelAt(*level);
+      }
+    }
   }
-  return level;
+  return FormatLevel::kPackedPages;
 }
 
 }  // namespace
@@ -62,7 +69,7 @@ std::string EncodeRecordedOptions(const Options& options) {
       record.append(row.name).append("=").append(FormatRecordedValue(row.field(values))) += '\n';
     }
   }
-  return record;
+  return record.append(kFormatName).append(std::to_string(ClusterLevelOf(kNewestFormat))) += '\n';
 }
 
 std::optional<Options> ApplyRecordedOptions(std::string_view record, const Options& own) {
@@ -96,8 +103,8 @@ Result<AdoptedOptions> AdoptOptions(const std::shared_ptr<FileSystem>& files,
       MakeDirectorySource(files, files->CanonicalPath(directory));
   FIRN_TRY(source->Refresh());
   FIRN_TRY_ASSIGN(const std::shared_ptr<const VersionEdit> tree, source->ReadTree());
-  const std::optional<Options> recorded =
-      ApplyRecordedOptions(ReadRecordedOptions(*files, directory), own);
+  const std::string record = ReadRecordedOptions(*files, directory);
+  const std::optional<Options> recorded = ApplyRecordedOptions(record, own);
   AdoptedOptions adopted{.options = recorded.value_or(own)};
   // Recovery needs the retention, so every release keeps it in the manifest.
   adopted.options.keep_changes_for = tree->change_retention.value_or(std::chrono::seconds(0));
@@ -105,8 +112,9 @@ Result<AdoptedOptions> AdoptOptions(const std::shared_ptr<FileSystem>& files,
   adopted.empties_log = !std::exchange(adopted.options.wal, true);
   if (!recorded) {
     adopted.options.compact_when_idle = false;
-    adopted.format_level = FormatLevelOf(*tree);
   }
+  adopted.format_level =
+      std::max(recorded ? FormatOfWriter(record) : FormatLevel::kBlobFiles, tree->format());
   return adopted;
 }
 

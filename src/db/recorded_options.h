@@ -33,9 +33,9 @@ struct AdoptedOptions {
   FormatLevel format_level = kNewestFormat;
 };
 
-// Applies the directory's record and its retention of changes to `own`. Without a record, the
-// result neither introduces a newer format nor rewrites tables at rest. Takes no lock. Returns
-// kNotFound if there is no database.
+// Applies the directory's record and its retention of changes to `own`. The result
+// introduces no format that the program may lack. Without a record, it rewrites no tables at rest.
+// Takes no lock. Returns kNotFound if there is no database.
 Result<AdoptedOptions> AdoptOptions(const std::shared_ptr<FileSystem>& files,
                                     const std::string& directory, const Options& own);
 

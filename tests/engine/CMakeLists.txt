@@ -17,7 +17,7 @@ firn_test(database_test SHARDS 4
     parallel_files_test.cc quota_test.cc range_deletes_test.cc recorded_options_test.cc
     reopen_test.cc repair_test.cc retention_test.cc scrub_test.cc shared_sequences_test.cc
     side_by_side_test.cc sleep_test.cc
-    space_test.cc thread_limit_test.cc transact_test.cc transaction_test.cc version_order_test.cc
+    space_test.cc steps_test.cc thread_limit_test.cc transact_test.cc transaction_test.cc version_order_test.cc
     visibility_test.cc watch_test.cc work_budget_test.cc
   LINKS firn_archive firn_stores_testing ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*

@@ -20,7 +20,8 @@ TEST(RecordedOptions, HaveTheDocumentedText) {
   EXPECT_EQ(EncodeRecordedOptions({.compression = Compression::kLz4}),
             "block_bytes=8192\nbloom_bits_per_key=10\ntable_bytes=67108864\nlevel0_tables_max=12\n"
             "level0_bytes_max=536870912\nlevel1_bytes_max=0\nlevel_ratio=10\nwal=true\n"
-            "wal_append=auto\ncompression=lz4\nauto_compaction=true\ncompact_when_idle=true\n");
+            "wal_append=auto\ncompression=lz4\nauto_compaction=true\ncompact_when_idle=true\n"
+            "format_level=9\n");
 }
 
 TEST(RecordedOptions, SkipUnknownOptionsButNotUnknownValues) {
@@ -63,6 +64,16 @@ TEST(RecordedOptions, AreTheOldOrTheNewOnesAfterAPowerLoss) {
   test.files().SetHook(nullptr);
   test.CrashByPowerLoss(random, 0);
   EXPECT_EQ(AdoptedFrom(test).options.compression, Compression::kNone);
+}
+
+TEST(RecordedOptions, OfRelease050AllowNoNarrowedTables) {
+  TestEngine test;
+  const auto engine = Engine::Open({.files = test.shared_memory(),
+                                    .scheduler = std::make_shared<SteppedScheduler>(1),
+                                    .recorded_options = "compression=lz4\n"},
+                                   kTestDirectory, {})
+                          .value();
+  EXPECT_EQ(AdoptedFrom(test).format_level, FormatLevel::kPackedPages);
 }
 
 TEST(RecordedOptions, AllowNoNewerFormatIfDamagedOrErasedByAnEarlierRelease) {

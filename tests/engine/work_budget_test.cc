@@ -141,6 +141,50 @@ TEST_P(BriefRuns, KeepLevel0AndSpaceBoundedAtACostThatFollowsTheirWrites) {
   }
 }
 
+TEST_P(BriefRuns, ShareALargeCompaction) {
+  Store store({.compression = Compression::kNone});
+  store.Append(50'000);
+  store.test.engine().CompactRange({}).value();
+  store.test.engine().SetOptions({.auto_compaction = false}).value();
+  store.options.level0_tables_max = 2;
+  store.options.level1_bytes_max = 1 << 30;
+  for (int table = 0; table < 6; ++table) {
+    store.Update(100);
+    store.test.engine().Flush().value();
+  }
+  int runs = 0;
+  for (; store.level0_tables() > 0 && runs < 10; ++runs) {
+    if (!GetParam()) {
+      store.test.CrashByKill();
+    }
+    store.written = 0;
+    GetParam() ? store.Reopen() : store.test.Open(store.options).value();
+    EXPECT_LE(store.written, 21u << 20);
+    store.Update(1);
+  }
+  EXPECT_GE(runs, 3);
+  EXPECT_LE(runs, 5);
+}
+
+TEST_P(BriefRuns, GoAroundATableThatEachFindsDamagedAnew) {
+  Store store({.compression = Compression::kNone});
+  store.options.level1_bytes_max = 1 << 30;
+  store.Reopen();
+  store.Append(100);
+  store.test.engine().CompactRange({}).value();
+  const std::string damaged = store.test.engine().Levels()[1].tables[0].name;
+  store.NeglectLevel0();
+  store.Update(1);
+  store.Load(1);
+  store.test.Close().value();
+  store.test.memory().SetContent(JoinPath(kTestDirectory, damaged), "no table");
+  store.test.Open(store.options).value();
+  store.test.Put("overlap", "newer").value();
+  store.options.auto_compaction = !GetParam();
+  Restart(store);
+  EXPECT_LE(store.level0_tables(), 1u);
+}
+
 TEST_P(BriefRuns, SettleTheirData) {
   Store store;
   for (int run = 0; run < 9; ++run) {
@@ -228,7 +272,7 @@ TEST_P(BriefRuns, KeepLevel0BoundedWithoutCallingTheMergeOperator) {
   EXPECT_EQ(store.test.Get("list").value(), expected);
 }
 
-TEST_P(BriefRuns, CombineLocalTablesAboveColdOnesWithoutADownload) {
+TEST_P(BriefRuns, KeepLevel0BoundedAboveColdTablesAndDownloadOnlyInClose) {
   using archive_testing::NoiseOf;
   archive_testing::TestArchive writer;
   writer.options = {};
@@ -264,7 +308,6 @@ TEST_P(BriefRuns, CombineLocalTablesAboveColdOnesWithoutADownload) {
       downloads += request == StoreRequest::kGet && name.starts_with(kTablesPrefix) ? 1 : 0;
       return StoreFault::kNone;
     };
-    writer.store->SetHook(count_downloads);
     GetParam() ? writer.Close().value() : writer.Kill();
     writer.store->SetHook(count_downloads);
     writer.options.auto_compaction = !GetParam();

@@ -361,9 +361,13 @@ void Archiver::AwaitRoom() {
   Schedule(base_task_);
   const RemoteWait waiting;
   MutexLock lock(state_.mutex);
-  state_.WaitFor(kRoomWaitMax, [this]() FIRN_REQUIRES(state_.mutex) {
-    return !state_.life.is_writing() || state_.life.is_closing() || state_.AreUploadsFailing() ||
-           !state_.bases.MayCapture() || !state_.setup.files->is_over_limit();
+  const Time limit = is_close_working_
+                         ? std::clamp<Time>(close_deadline_ - state_.Now(), Time(0), kRoomWaitMax)
+                         : kRoomWaitMax;
+  state_.WaitFor(limit, [this]() FIRN_REQUIRES(state_.mutex) {
+    return !state_.life.is_writing() || (state_.life.is_closing() && !is_close_working_) ||
+           state_.AreUploadsFailing() || !state_.bases.MayCapture() ||
+           !state_.setup.files->is_over_limit();
   });
 }
 
@@ -457,17 +461,20 @@ void Archiver::OnClosing() {
   state_.life.Enter(EnginePhase::kDraining);
 }
 
-void Archiver::RunIfArchived(const std::function<void()>& work) {
-  const Time start = state_.Now();
+void Archiver::RunIfArchived(const std::function<void(std::chrono::nanoseconds)>& work) {
+  Time left{0};
   {
     MutexLock lock(state_.mutex);
     if (!state_.life.is_closing() || !state_.HasChanges(state_.backlog.Cut())) {
       return;
     }
+    left = close_deadline_ - state_.Now();
+    is_close_working_ = true;
   }
-  work();
+  work(left);
   MutexLock lock(state_.mutex);
-  ResumeCloseWait(close_deadline_ + state_.Now() - start);
+  is_close_working_ = false;
+  ResumeCloseWait(state_.Now() + left);
 }
 
 bool Archiver::IsDrained(const BacklogMark& mark) const {

@@ -72,7 +72,7 @@ class Archiver final : public EngineObserver, public LogCopy {
   Result<void> OnIngestBegin() override;
   void OnIngestEnd() override;
   void OnClosing() override;
-  void RunIfArchived(const std::function<void()>& work) override;
+  void RunIfArchived(const std::function<void(std::chrono::nanoseconds)>& work) override;
   Result<void> OnClosed(bool are_writes_durable) override;
 
  private:
@@ -120,6 +120,7 @@ class Archiver final : public EngineObserver, public LogCopy {
   // These members serve Close.
   Time collection_deadline_ FIRN_GUARDED_BY(state_.mutex) = Time::max();
   Time close_deadline_ FIRN_GUARDED_BY(state_.mutex){0};
+  bool is_close_working_ FIRN_GUARDED_BY(state_.mutex) = false;  // In RunIfArchived.
   std::uint64_t failures_before_close_ FIRN_GUARDED_BY(state_.mutex) = 0;
 };
 

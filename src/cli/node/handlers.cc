@@ -243,7 +243,8 @@ Result<Reply> LookUp(Engine& engine, const Request& request) {
   context.SetOwner(view.get());
   TableReadTrace trace;
   FIRN_TRY_ASSIGN(const Found found, table->Find(Lookup(key, latest), context, trace));
-  const bool exists = found && found->kind == firn::Kind::kPut;
+  const bool exists =
+      found && found->kind == firn::Kind::kPut && key >= file->meta().consumed_below;
   return Reply{{"found", exists},
                {"value", exists ? Reply(found->value) : Reply()},
                {"bloom_checked", trace.filter_checked},

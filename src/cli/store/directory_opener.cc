@@ -191,7 +191,7 @@ Result<void> DirectoryOpener::AdoptForWriting(const std::string& directory,
   options.compression = compression_.value_or(options.compression);
   // A compaction may introduce dense tables, as in release 0.4.0, but later formats only on
   // request.
-  const FormatLevel introduced = compression_ == Compression::kDense ? kNewestFormat
+  const FormatLevel introduced = compression_ == Compression::kDense ? FormatLevel::kPackedPages
                                  : compacts_                         ? FormatLevel::kDenseTables
                                                                      : kOldestFormat;
   const FormatLevel format =

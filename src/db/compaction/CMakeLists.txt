@@ -2,7 +2,7 @@
 firn_part(compaction
   SOURCES accounting.cc backlog.cc blob_accounts.cc blob_codecs.cc blob_collector.cc blob_rewrite.cc
     catch_up.cc cold_timing.cc compaction_pacer.cc compactor.cc held_outputs.cc
-    history_accountant.cc history_sample.cc job.cc job_phrases.cc layout_policy.cc local_limit.cc
+    history_accountant.cc history_sample.cc job.cc job_phrases.cc job_steps.cc layout_policy.cc
     manual_compaction.cc merge_helper.cc phrase_chooser.cc
     phrase_probe.cc picker.cc plan.cc plan_checks.cc plan_fitter.cc plan_runner.cc run_scan.cc
     salvage.cc salvager.cc scheduling.cc separated_values.cc sequence_sharing.cc settling.cc

@@ -310,7 +310,8 @@ void Accountant::Survey(const Version& version, int level, const TableFile& tabl
   for (const auto& [run, other] : older) {
     const TableSample& sample = records_.at(other->meta().name.number).sample;
     for (const SampledEntry& entry : sample.entries) {
-      if (++turn % stride != 0 || entry.replaced_at.value != 0 || entry.key < about.smallest_key ||
+      if (++turn % stride != 0 || entry.replaced_at.value != 0 ||
+          entry.key < table.meta().smallest_key() || entry.key < other->meta().smallest_key() ||
           entry.key > about.largest_key || retention_.Keeps(entry.key)) {
         continue;
       }
@@ -325,7 +326,8 @@ void Accountant::Survey(const Version& version, int level, const TableFile& tabl
     }
   }
   if (level + 1 < kLevelCount && !IsDamaged(table)) {
-    const KeyRange range{.smallest = about.smallest_key, .largest = about.largest_key};
+    KeyRange range;
+    range.Extend(table.meta());
     record.below.untouched =
         UntouchedBy(table, OverlapIn(version, level + 1, range), small_table_bytes_);
   }

@@ -161,7 +161,8 @@ Result<std::vector<std::uint32_t>> ReadLiveOrdinals(const Version& version, Blob
     FIRN_TRY(table->ReadBlobOrdinals(id, ordinals));
   }
   std::ranges::sort(ordinals);
-  ordinals.erase(std::unique(ordinals.begin(), ordinals.end()), ordinals.end());  // I-C5
+  ordinals.erase(std::unique(ordinals.begin(), ordinals.end()),
+                 ordinals.end());  // Narrowed tables repeat some.
   return ordinals;
 }
 

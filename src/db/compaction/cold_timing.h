@@ -2,7 +2,7 @@
 //
 // Decides when a tiered level 0 is worth its downloads (decisions 12 and 42).
 //
-// Close cancels a compaction of cold tables, and the next run would download the same tables again.
+// Close cancels a compaction of cold tables, and the next run would repeat its current step.
 // So a run leaves the level 0 that it has found alone until it has lasted about as long as the job
 // would take. Briefer runs try again whenever they have together added an eighth to a quarter to
 // level 0. That needs no stored state: the run whose writes take the size past a round number

@@ -6,7 +6,6 @@
 #include <iterator>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -281,7 +280,7 @@ void Compactor::NoteHistoryTrimmed(Retention retention) {
   }
 }
 
-// A job may install a part or end while the View is read, so the duplicates are read on both sides.
+// A job may install a step or end while the View is read, so the duplicates are read on both sides.
 StoreSize Compactor::store_size() const {
   const std::int64_t before = runner_.duplicated_bytes();
   std::uint64_t total = UncompressedBytesOf(*tree_.view().Get());
@@ -378,17 +377,26 @@ bool Compactor::MustPostpone(const Decision& decision, Depth depth, const PickRu
   return !HasAmpleSpace(job.space_bytes) || !uses_.memory.CanLend(job.borrowed_bytes);
 }
 
-std::optional<Decision> Compactor::PickForCatchUp(Depth depth, CatchUp& catch_up) const {
+std::optional<Compactor::CatchUpJob> Compactor::PickForCatchUp(Depth depth,
+                                                               CatchUp& catch_up) const {
   const SchedulingFacts facts = CurrentSchedulingFacts();
-  const auto pick = [&](CatchUpGoal goal) FIRN_REQUIRES(mutex_) {
-    return Pick(depth, CatchUpRules(facts, depth, goal, catch_up.inherited_below()));
-  };
-  std::optional<Decision> decision = pick(CatchUpGoal::kSpace);
-  if (decision && catch_up.TrySpendOnSpace(*decision)) {
-    return decision;
+  const CatchUpFacts run{.inherited_below = catch_up.inherited_below(),
+                         .combined_bytes_max = catch_up.CombinedBytesMax(),
+                         .may_download = facts.has_cold_tables &&
+                                         tree_.format().Allows(FormatLevel::kNarrowedTables) &&
+                                         catch_up.MayDownload(setup_.Now())};
+  for (const CatchUpGoal goal : {CatchUpGoal::kSpace, CatchUpGoal::kAnyWork}) {
+    const PickRules rules = CatchUpRules(facts, depth, goal, run);
+    if (std::optional<Decision> decision = Pick(depth, rules)) {
+      if (const std::optional<StepLimits> steps =
+              goal == CatchUpGoal::kSpace ? catch_up.TrySpendOnSpace(*decision)
+                                          : catch_up.TrySpend(*decision, *tree_.version())) {
+        return CatchUpJob{*std::move(decision), *steps,
+                          run.may_download && rules.cold_inputs == ColdInputs::kRead};
+      }
+    }
   }
-  decision = pick(CatchUpGoal::kAnyWork);
-  return decision && catch_up.TrySpend(*decision, *tree_.version()) ? decision : std::nullopt;
+  return std::nullopt;
 }
 
 Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) const {
@@ -440,7 +448,7 @@ JobControl Compactor::ControlFor(RunningJob& job) {
           [this, &job, room = uses_.reserve.room_bytes()] {
             return is_suspended_ || (job.is_settling && MustSettlingYield(job, room));
           },
-      .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); },
+      .after_step = [this, &job](const std::string& next_key) { NoteStep(job, next_key); },
       .may_postpone_values = true};
   if (setup_.scheduler().threads() > 1) {
     control.needs_priority = [this] { return needs_priority_.load(); };
@@ -456,12 +464,13 @@ JobControl Compactor::ControlFor(RunningJob& job) {
 
 // The program waits for the job, and writes nothing meanwhile. With an archive, the job has no
 // slices, because other threads would read outside the LocalReadScope.
-JobControl Compactor::ControlForCatchUp() {
+JobControl Compactor::ControlForCatchUp(const StepLimits& steps) {
   return {.can_split =
               [this](const CompactionPlan& plan) {
                 return tree_.tables().tier() == nullptr && CanSplit(plan, 0);
               },
           .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
+          .steps = steps,
           .may_postpone_values = true,
           .may_call_program = false};
 }
@@ -512,21 +521,23 @@ void Compactor::RunBackgroundJob(Depth depth) {
          });
 }
 
-// The picker avoids cold inputs, but a table may be evicted or found damaged during the job.
 bool Compactor::RunCatchUpJob(Depth depth, CatchUp& catch_up) {
-  const LocalReadScope local;
-  std::optional<Decision> decision;
+  std::optional<CatchUpJob> picked;
   RunningJobs::iterator job;
   {
     MutexLock lock(mutex_);
-    decision = MayStartJob(depth) ? PickForCatchUp(depth, catch_up) : std::nullopt;
-    if (!decision) {
+    picked = MayStartJob(depth) ? PickForCatchUp(depth, catch_up) : std::nullopt;
+    if (!picked) {
       return false;
     }
-    job = BeginJob(*decision, depth);
+    job = BeginJob(picked->decision, depth);
   }
-  return RunJob(std::move(decision->plan), job, ControlForCatchUp(), [&](const JobEnd& end) {
-    if (end.has_only_sampled) {
+  // A table may be evicted or found damaged during a job that was picked to need no download.
+  const LocalReadScope local(
+      [&] { return picked->may_download && catch_up.MayDownload(setup_.Now()); });
+  const JobControl control = ControlForCatchUp(picked->steps);
+  return RunJob(std::move(picked->decision.plan), job, control, [&](const JobEnd& end) {
+    if (end.has_only_sampled || end.has_found_damage) {
       catch_up.RefundLastJob();
     }
   });
@@ -556,9 +567,9 @@ bool Compactor::RunJob(CompactionPlan plan, RunningJobs::iterator job, const Job
   // stops writes.
   const bool has_yielded =
       !result && result.error().code == ErrorCode::kBusy && (job->is_settling || is_suspended_);
-  const bool succeeded =
-      result.has_value() || has_yielded || salvager_.NoteDamage(result.error(), inputs);
-  if (succeeded) {
+  const bool has_found_damage =
+      !result && !has_yielded && salvager_.NoteDamage(result.error(), inputs);
+  if (result || has_yielded || has_found_damage) {
     state.backoff.NoteSuccess();
   } else {
     state.backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
@@ -573,15 +584,16 @@ bool Compactor::RunJob(CompactionPlan plan, RunningJobs::iterator job, const Job
       has_yielded ? budget_.NoteSettlingCancelled(setup_.Now()) : budget_.NoteSettled();
     }
     const std::uint64_t written = result ? result->bytes_written : 0;
-    charge(
-        {.bytes_written = written, .has_only_sampled = job->is_settling && result && written == 0});
+    charge({.bytes_written = written,
+            .has_only_sampled = job->is_settling && result && written == 0,
+            .has_found_damage = has_found_damage});
     running_.erase(job);
     changed_.NotifyAll();
   }
   runner_.DeleteInputs();
   uses_.after_job();
   --state.jobs;
-  return result.has_value();
+  return result || has_found_damage;
 }
 
 void Compactor::AssertIsDisjoint(const RunningJob& job) const {
@@ -599,12 +611,10 @@ void Compactor::AssertIsDisjoint(const RunningJob& job) const {
 }
 
 // Lets other jobs compact the outputs so far.
-void Compactor::NotePartInstalled(RunningJob& job, std::string_view last_key) {
+void Compactor::NoteStep(RunningJob& job, const std::string& next_key) {
   MutexLock lock(mutex_);
-  if (std::string& smallest = job.bounds->range.smallest; smallest <= last_key) {
-    smallest.assign(last_key).push_back('\0');
-    StartTasks();
-  }
+  job.bounds->range.smallest = std::max(job.bounds->range.smallest, next_key);
+  StartTasks();
 }
 
 void Compactor::RecheckFreeSpace() {

@@ -17,7 +17,7 @@
 #include <functional>
 #include <list>
 #include <optional>
-#include <string_view>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -138,9 +138,15 @@ class Compactor {
     bool must_yield = false;  // For settling.
   };
   using RunningJobs = std::list<RunningJob>;
+  struct CatchUpJob {
+    Decision decision;
+    StepLimits steps;
+    bool may_download;
+  };
   struct JobEnd {
     std::uint64_t bytes_written;
     bool has_only_sampled;  // It has found that settling would gain nothing.
+    bool has_found_damage;  // The next job goes around it.
   };
 
   Lane lane() const { return needs_priority_ ? kOverdueLane : kCompactionLane; }
@@ -148,11 +154,12 @@ class Compactor {
   void RunLevel0Task();
   void RunDeepTask();
   void RunBackgroundJob(Depth depth);
-  // Returns whether a job has run and succeeded.
+  // Returns whether a job has run, and has succeeded or found damage.
   bool RunCatchUpJob(Depth depth, CatchUp& catch_up);
   bool MayStartJob(Depth depth) FIRN_REQUIRES(mutex_);
   RunningJobs::iterator BeginJob(const Decision& decision, Depth depth) FIRN_REQUIRES(mutex_);
-  // Calls `charge` under the mutex, before another job can be picked. Returns whether it succeeded.
+  // Calls `charge` under the mutex, before another job can be picked. Returns the same as
+  // RunCatchUpJob.
   bool RunJob(CompactionPlan plan, RunningJobs::iterator job, const JobControl& control,
               const std::function<void(const JobEnd&)>& charge);
   Result<void> BeginManual(const std::optional<KeyRange>& ingested);
@@ -174,13 +181,13 @@ class Compactor {
   bool CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const;
   bool TryBorrow(std::size_t bytes);
   JobControl ControlFor(RunningJob& job);
-  JobControl ControlForCatchUp();
+  JobControl ControlForCatchUp(const StepLimits& steps);
   bool MustPostpone(const Decision& decision, Depth depth, const PickRules& rules) const
       FIRN_REQUIRES(mutex_);
   bool RaiseSettlingFormat(const Version& version, TableNumber below) FIRN_REQUIRES(mutex_);
   bool LacksTime() const;
   bool MustSettlingYield(const RunningJob& job, std::uint64_t room_at_start) const;
-  void NotePartInstalled(RunningJob& job, std::string_view last_key);
+  void NoteStep(RunningJob& job, const std::string& next_key);
   std::vector<PlanBounds> RunningPlans() const FIRN_REQUIRES(mutex_);
   bool MustRunFast() const;
   bool IsLevel0Full() const;
@@ -189,7 +196,7 @@ class Compactor {
   // Returns the best job of that depth that may start now.
   std::optional<Decision> Pick(Depth depth, const PickRules& rules) const FIRN_REQUIRES(mutex_);
   std::optional<Decision> PickInBackground(Depth depth) const FIRN_REQUIRES(mutex_);
-  std::optional<Decision> PickForCatchUp(Depth depth, CatchUp& catch_up) const
+  std::optional<CatchUpJob> PickForCatchUp(Depth depth, CatchUp& catch_up) const
       FIRN_REQUIRES(mutex_);
   bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) {
     return PickInBackground(depth).has_value();

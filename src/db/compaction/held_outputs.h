@@ -43,8 +43,8 @@ class HeldOutputs {
   // Returns the output for the next entry. Requires Holds. kNoSpace, kIo.
   Result<TableOutput*> OutputFor(const Entry& entry);
   Result<void> Finish();
-  // The finished tables.
-  const std::vector<VersionEdit::Added>& added() const { return added_; }
+  // Hands over the tables that have been finished since the last call.
+  std::vector<VersionEdit::Added> TakeFinished() { return std::exchange(added_, {}); }
 
  private:
   struct Layer {

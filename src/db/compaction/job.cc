@@ -2,7 +2,6 @@
 #include "db/compaction/job.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -10,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "db/compaction/job_steps.h"
 #include "db/compaction/plan_checks.h"
 #include "db/compaction/run_scan.h"
 #include "db/compaction/separated_values.h"
@@ -21,23 +21,22 @@ namespace {
 
 class Job {
  public:
-  Job(CompactionPlan plan, CompactionSetup setup) : setup_(std::move(setup)), bounds_(plan) {
+  Job(CompactionPlan plan, CompactionSetup setup) : setup_(std::move(setup)), inputs_(plan) {
     const SeparatedValues values(RunsOf(plan), setup_.version->blobs(),
                                  {.table_bytes = setup_.output.options.table_bytes,
                                   .relocated_bytes_max = setup_.relocated_bytes_max,
                                   .block_bytes = setup_.output.options.block_bytes,
                                   .returned_bytes_max = setup_.returned_bytes_max});
+    has_steps_ = plan.has_steps;
     std::vector<Slice> slices =
-        SlicesOf(plan, setup_.slices_max, setup_.output.options.table_bytes);
-    plan.kind = slices.front().plan.kind;
-    NoteInputs(plan);
+        SlicesOf(std::move(plan), setup_.slices_max, setup_.output.options.table_bytes);
+    FIRN_CHECK(slices.size() == 1 || setup_.steps.total_bytes == UINT64_MAX, slices.size());
     opened_ = std::move(slices.back().opened);
     MutexLock lock(mutex_);
     for (const Slice& slice : slices) {
       merges_.push_back(SliceMerge::Make(slice, SetupOf(merges_.size()), values));
-      progress_.push_back({.upper = slice.upper});
     }
-    outcomes_.resize(slices.size());
+    queue_ = StepQueue(slices.size());
     setup_.version.reset();
   }
 
@@ -48,45 +47,18 @@ class Job {
         merges_.size() == 1
             ? merge(0)
             : ForEachInParallel(*help.scheduler, help.work, merges_.size(), merge, setup_.helpers);
-    CompactionOutcome all;
-    for (CompactionOutcome& outcome : outcomes_) {
-      std::ranges::move(outcome.edit.added, std::back_inserter(all.edit.added));
-      std::ranges::move(outcome.edit.removed, std::back_inserter(all.edit.removed));
-      Add(all.result, outcome.result);
-    }
+    MutexLock lock(mutex_);
+    Step last = queue_.TakeRest();
     if (!merged) {
-      DeleteOutputs(all.edit, setup_.output);
+      DeleteOutputs(last.outputs, setup_.output);
       return merged.error();
     }
-    all.result.tables_merged += static_cast<std::uint64_t>(
-        std::ranges::count(removed_, false, &VersionEdit::Removed::may_be_gone));
-    all.edit.removed.insert(all.edit.removed.end(), removed_.begin(), removed_.end());
-    bounds_.AssertCover(all.edit, released());
-    return all;
+    CompactionOutcome outcome{.edit = inputs_.Consume(std::move(last)), .result = result_};
+    outcome.result.tables_merged += inputs_.consumed_tables();
+    return outcome;
   }
 
  private:
-  // How far a slice has replaced the target level.
-  struct Progress {
-    std::optional<std::string> upper;
-    std::optional<std::string> last_key{};
-
-    bool is_complete() const { return last_key && upper == *last_key + '\0'; }
-  };
-
-  void NoteInputs(const CompactionPlan& plan) {
-    for (const CompactionInput& input : plan.inputs) {
-      if (input.level != plan.target_level || plan.ReplacedInParts().empty()) {
-        for (const auto& table : input.tables) {
-          removed_.push_back({.level = input.level, .table = table->meta().name});
-        }
-      }
-    }
-    for (const auto& table : plan.empty_tables) {
-      removed_.push_back({.level = 0, .table = table->meta().name, .may_be_gone = true});
-    }
-  }
-
   CompactionSetup SetupOf(std::size_t slice) {
     CompactionSetup setup = setup_;
     setup.pause = [this](const CompactionProgress& progress) -> Result<void> {
@@ -94,63 +66,62 @@ class Job {
       MutexLock lock(mutex_);
       return status_;
     };
-    setup.install = [this, slice](VersionEdit part, std::optional<std::string_view> last_key) {
-      return Install(slice, std::move(part), std::string(*last_key));
+    setup.install = [this, slice](VersionEdit outputs, const std::string& next_key) {
+      {
+        MutexLock lock(mutex_);
+        queue_.Add(slice, {std::move(outputs), next_key}, /*ends_slice=*/false);
+      }
+      return InstallReadySteps();
     };
     return setup;
   }
 
   Result<void> Merge(std::size_t slice) {
-    Result<CompactionOutcome> outcome = std::exchange(merges_[slice], nullptr)->Run();
-    MutexLock lock(mutex_);
-    if (outcome) {
-      outcomes_[slice] = *std::move(outcome);
-    } else if (status_) {
-      status_ = std::move(outcome).error();
-    }
-    return status_;
-  }
-
-  Result<void> Install(std::size_t slice, VersionEdit part, std::string last_key) {
-    bounds_.AssertCoverPart(part, released());
-    const std::optional<std::string> done = DoneUpTo(slice, last_key);
-    FIRN_TRY(setup_.install(std::move(part), done));
-    MutexLock lock(mutex_);
-    released_ = std::max(released_, done);
-    progress_[slice].last_key = std::move(last_key);
-    return {};
-  }
-
-  // The key up to which all slices are installed, once this one is up to `last_key`.
-  std::optional<std::string> DoneUpTo(std::size_t slice, const std::string& last_key) {
-    MutexLock lock(mutex_);
-    std::optional<std::string> done;
-    for (std::size_t i = 0; i < progress_.size(); ++i) {
-      const Progress progress{progress_[i].upper, i == slice ? last_key : progress_[i].last_key};
-      done = progress.last_key ? progress.last_key : done;
-      if (!progress.is_complete()) {
-        break;
+    Result<SliceMerge::Outcome> outcome = std::exchange(merges_[slice], nullptr)->Run();
+    {
+      MutexLock lock(mutex_);
+      if (outcome) {
+        Add(result_, outcome->result);
+        queue_.Add(slice, std::move(outcome->last_step), /*ends_slice=*/true);
+      } else if (status_) {
+        status_ = std::move(outcome).error();
       }
     }
-    return done;
+    return InstallReadySteps();
   }
 
-  std::optional<std::string> released() {
-    MutexLock lock(mutex_);
-    return released_;
+  // No slice waits for another: a thread that is installing also takes what becomes ready
+  // meanwhile.
+  Result<void> InstallReadySteps() {
+    for (;;) {
+      std::optional<Step> step;
+      {
+        MutexLock lock(mutex_);
+        step = status_ && has_steps_ && !is_installing_ ? queue_.TakeReady() : std::nullopt;
+        if (!step) {
+          return status_;
+        }
+        is_installing_ = true;
+      }
+      const std::string next_key = *step->next_key;
+      Result<void> installed = setup_.install(inputs_.Consume(*std::move(step)), next_key);
+      MutexLock lock(mutex_);
+      is_installing_ = false;
+      if (status_) {
+        status_ = std::move(installed);
+      }
+    }
   }
 
   CompactionSetup setup_;
-  const OutputBounds bounds_;
-  std::vector<VersionEdit::Removed> removed_;  // By the last edit.
+  bool has_steps_ = false;
+  JobInputs inputs_;  // For the thread that is installing.
   std::vector<std::shared_ptr<const Table>> opened_;
-  // A slice uses its own element of these two.
-  std::vector<std::unique_ptr<SliceMerge>> merges_;
-  std::vector<CompactionOutcome> outcomes_;
+  std::vector<std::unique_ptr<SliceMerge>> merges_;  // A slice uses its own element.
   Mutex mutex_;
-  std::vector<Progress> progress_ FIRN_GUARDED_BY(mutex_);
-  // Other jobs may use the target level up to this key.
-  std::optional<std::string> released_ FIRN_GUARDED_BY(mutex_);
+  StepQueue queue_ FIRN_GUARDED_BY(mutex_){0};
+  bool is_installing_ FIRN_GUARDED_BY(mutex_) = false;
+  CompactionResult result_ FIRN_GUARDED_BY(mutex_);
   Result<void> status_ FIRN_GUARDED_BY(mutex_);  // The first failure.
 };
 
@@ -172,7 +143,7 @@ void DeleteOutputs(const VersionEdit& edit, const TableOutput::Setup& output) {
 }
 
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup) {
-  FIRN_INVARIANT("I-C6", plan.kind != PlanKind::kInSteps);
+  FIRN_INVARIANT("I-C6", plan.kind != PlanKind::kByLevel);
   FIRN_INVARIANT("I-C1", std::ranges::is_sorted(setup.readers.sequences));
   const SequenceNumber applied_to = setup.output.range_deletes_applied_to;
   FIRN_INVARIANT("I-C7", applied_to <= setup.version->newest_range_tombstone(), applied_to,

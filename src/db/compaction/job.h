@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs one compaction plan: reads the inputs in entry order, drops entries that no reader needs,
-// and writes the rest to the target level. Does not fill the block cache. Returns an edit for the
-// caller to install. The database is unchanged until then, and a failed job deletes its outputs.
+// and writes the rest to the target level. Does not fill the block cache.
 //
-// A level-0 compaction, or a deeper one when space is short, is installed in parts: whenever an
-// output ends between two tables of the lower level, the outputs so far replace the tables before
-// that point. This avoids a second copy of that level and lets outputs move further down while the
-// job runs. Reads are unaffected, because they search the upper level first and it keeps its tables
-// until the end. If the job fails, its installed parts remain, and the next job sees entries that
-// are in both levels (docs/internals/invariants.md I-C5).
+// A job proceeds in steps, and each step is a finished compaction of the keys that it covers. One
+// edit adds the step's outputs, removes the inputs that end within it, and narrows those that go on
+// (TableMeta::consumed_below). No entry is then both in an input and in an output (I-C5). So a job
+// keeps its progress when it fails or is killed, needs no room for a second copy of its inputs, and
+// can leave the keys behind it to other jobs. The caller installs the last step.
+//
+// A plan without CompactionPlan::has_steps has only that last step. A failed job deletes the
+// outputs that it has not installed.
 //
 // A large job is split into slices (slices.h). The caller merges them in order, and idle threads
-// take the next ones. Each slice installs its own parts. If one fails, the others stop.
+// take the next ones. If one fails, the others stop.
 //
 // Entries that must not pass a damaged table stay in the upper level (damage.h).
 #pragma once
@@ -47,13 +48,22 @@ struct CompactionProgress {
   std::uint64_t bytes_written = 0;
 };
 
+// A step ends with an output of at least half a table, or else at these limits. They count the
+// uncompressed keys and values that a slice has merged, and the separated values that it has read.
+struct StepLimits {
+  std::uint64_t first_bytes = UINT64_MAX;  // Doubles with each step.
+  std::uint64_t bytes_max = UINT64_MAX;
+  // The job then ends, and leaves the other keys in its inputs. It must have only one slice.
+  std::uint64_t total_bytes = UINT64_MAX;
+};
+
 struct CompactionSetup {
   TableOutput::Setup output;
   std::string directory;
   std::shared_ptr<const Version> version;  // The version that the plan is based on.
   LiveSnapshots readers;
   SequenceSharing sharing{};
-  bool leaves_outputs_unsettled = false;  // Even if they are dense.
+  StepLimits steps{};
   // Readahead budget of a slice, shared by its inputs.
   std::size_t read_memory_bytes = 0;
   // An output is cut when its filter builder uses this much memory.
@@ -85,13 +95,13 @@ struct CompactionSetup {
   // Called after each output, and about every thousand entries or megabyte of separated values.
   // An error aborts the job.
   std::function<Result<void>(const CompactionProgress& since_last_call)> pause;
-  // Installs a part. The caller takes ownership of its outputs, even on failure. With it, the job
-  // is done with the target level up to `last_key`, if set.
-  std::function<Result<void>(VersionEdit part, std::optional<std::string_view> last_key)> install;
+  // Installs a step, after which the job is done with all keys below `next_key`. The caller takes
+  // ownership of the outputs, even on failure. Calls do not overlap.
+  std::function<Result<void>(VersionEdit step, const std::string& next_key)> install;
 };
 
 struct CompactionOutcome {
-  VersionEdit edit;  // Excludes the parts already installed.
+  VersionEdit edit;  // The last step.
   CompactionResult result;
 };
 
@@ -101,7 +111,7 @@ void Add(CompactionResult& sum, const CompactionResult& more);
 // again. Also fails with kNoSpace or kIo.
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup);
 
-// For an edit that is not installed. Ignores errors: the next open removes leftover files.
+// For outputs that are not installed. Ignores errors: the next open removes leftover files.
 void DeleteOutputs(const VersionEdit& edit, const TableOutput::Setup& output);
 
 }  // namespace firn

@@ -7,6 +7,7 @@
 #include <climits>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -67,7 +68,10 @@ class JobTest : public testing::Test {
     FIRN_TRY(versions_->Log(edit));
     for (const VersionEdit::Removed& removed : edit.removed) {
       for (const auto& table : before->tables(removed.level)) {
-        if (table->meta().name == removed.table) {
+        if (table->meta().name == removed.table &&
+            std::ranges::none_of(edit.added, [&removed](const auto& added) {
+              return added.table.name == removed.table;
+            })) {
           table->MarkRemoved();
         }
       }
@@ -75,25 +79,26 @@ class JobTest : public testing::Test {
     return {};
   }
 
-  // Installation fails from part number `failing` on.
-  Result<void> PlanLevel0(int failing = INT_MAX) { return MergeInParts(0, failing); }
-  Result<void> MergeInParts(int level, int failing = INT_MAX) {
+  // Installation fails from step number `failing` on.
+  Result<void> PlanLevel0(int failing = INT_MAX) { return Compact(0, failing); }
+  Result<void> Compact(int level, int failing = INT_MAX) {
     std::optional<CompactionPlan> plan = PlanLevel(*versions_->version(), level);
-    plan->kind = PlanKind::kRewriteInParts;
-    parts_ = 0;
+    plan->has_steps = has_steps_;
+    steps_ = 0;
     CompactionSetup setup{
         .output = setup_,
         .directory = "/",
         .version = versions_->version(),
         .readers = {.sequences = {{last_sequence_}}, .retention = {}},
+        .steps = limits_,
         .read_memory_bytes = 1 << 20,
         .pause = [](const CompactionProgress&) { return Result<void>(); },
-        .install = [this, failing](const VersionEdit& part, auto) -> Result<void> {
-          if (++parts_ >= failing) {
+        .install = [this, failing](const VersionEdit& step, const auto&) -> Result<void> {
+          if (++steps_ >= failing) {
             return Error{ErrorCode::kNoSpace, "no space for the edit"};
           }
-          EXPECT_FALSE(part.removed.empty());
-          FIRN_TRY(Install(part));
+          EXPECT_FALSE(step.removed.empty());
+          FIRN_TRY(Install(step));
           Check();
           return {};
         }};
@@ -104,16 +109,22 @@ class JobTest : public testing::Test {
     return {};
   }
 
-  // Checks that a newest-first search finds the latest writes, and tracks the peak file count.
+  // Checks that a newest-first search finds the latest writes, and that no entry is in two
+  // places. Tracks the peak file count.
   void Check() {
     tables_->DeleteNoted().value();
     files_max_ = std::max(files_max_, TableFiles());
     ASSERT_TRUE(versions_->version()->CheckInvariants());
     std::map<std::string, std::uint64_t> found;
+    std::set<std::uint64_t> sequences;
     for (int level = 0; level < kLevelCount; ++level) {
       for (const auto& file : versions_->version()->tables(level)) {
         for (Table::Scan scan(file->Open().value()); scan.valid(); scan.Next()) {
           const Entry& entry = scan.entry();
+          if (entry.key < file->meta().consumed_below) {
+            continue;
+          }
+          ASSERT_TRUE(sequences.insert(entry.sequence.value).second) << entry.key;
           found.try_emplace(std::string(entry.key),
                             entry.kind == Kind::kDelete ? 0 : entry.sequence.value);
         }
@@ -146,14 +157,17 @@ class JobTest : public testing::Test {
       .files = *files_, .tables = *tables_, .versions = *versions_, .options = options_};
   std::map<std::string, std::uint64_t> newest_;  // Sequence per key; 0 if deleted.
   std::uint64_t last_sequence_ = 0;
-  int parts_ = 0;
+  bool has_steps_ = true;
+  StepLimits limits_;
+  int steps_ = 0;
   std::size_t files_max_ = 0;
 };
 
-TEST_F(JobTest, InstallsNoPartsWhenLevelOneIsEmpty) {
+TEST_F(JobTest, InstallsOnlyAtTheEndOfAPlanWithoutSteps) {
+  has_steps_ = false;
   Flush({});
   PlanLevel0().value();
-  EXPECT_EQ(parts_, 0);
+  EXPECT_EQ(steps_, 0);
   EXPECT_GE(versions_->version()->tables(1).size(), 14u);
 }
 
@@ -165,23 +179,23 @@ TEST_F(JobTest, ReplacesAndDeletesLevelOneIncrementally) {
   Flush({.first = 1, .step = 4});
   files_max_ = 0;
   PlanLevel0().value();
-  EXPECT_GE(parts_, 3);
+  EXPECT_GE(steps_, 3);
   EXPECT_EQ(EntriesOfLevel1(), std::uint64_t{kKeys});
   // Two tables of level 0, level 1 once, and a few more.
   EXPECT_LE(files_max_, 2 + before + 5);
 }
 
-TEST_F(JobTest, DeletedKeysStayHiddenBetweenParts) {
+TEST_F(JobTest, DeletedKeysStayHiddenBetweenSteps) {
   Flush({});
   PlanLevel0().value();
   Flush({.first = 1000, .end = 7000, .kind = Kind::kDelete});
   Flush({.first = 2000, .end = 5000, .step = 3});
   PlanLevel0().value();
-  EXPECT_GE(parts_, 1);
+  EXPECT_GE(steps_, 1);
   EXPECT_EQ(EntriesOfLevel1(), 2000u + 1000u);
 }
 
-TEST_F(JobTest, NextCompactionFinishesPartlyInstalledOne) {
+TEST_F(JobTest, NextCompactionFinishesAFailedOne) {
   Flush({});
   PlanLevel0().value();
   Flush({.step = 3});
@@ -189,9 +203,10 @@ TEST_F(JobTest, NextCompactionFinishesPartlyInstalledOne) {
   const Result<void> failed = PlanLevel0(3);
   ASSERT_FALSE(failed);
   EXPECT_EQ(failed.error().code, ErrorCode::kNoSpace);
-  EXPECT_EQ(parts_, 3);
+  EXPECT_EQ(steps_, 3);
   Check();
   EXPECT_EQ(versions_->version()->level0_newest_first().size(), 2u);
+  EXPECT_EQ(UnfinishedInLevel0(*versions_->version()).size(), 2u);
 
   Flush({.first = 5, .end = 3900, .step = 7});
   PlanLevel0().value();
@@ -200,32 +215,45 @@ TEST_F(JobTest, NextCompactionFinishesPartlyInstalledOne) {
   EXPECT_EQ(EntriesOfLevel1(), static_cast<std::uint64_t>(live));
 }
 
-// Otherwise a deeper compaction could fold the lower copy into a value, which readers that find the
-// upper copy would skip.
-TEST_F(JobTest, NoOperandIsInTwoLevels) {
+TEST_F(JobTest, OperandsDoNotPreventSteps) {
   Flush({});
   PlanLevel0().value();
-  const auto parts_with_operand_at = [this](int key) {
-    Flush({.step = 3});
-    Flush({.first = key, .end = key + 1, .kind = Kind::kMerge});
+  Flush({.step = 3, .kind = Kind::kMerge});
+  PlanLevel0().value();
+  EXPECT_GE(steps_, 10);
+}
+
+TEST_F(JobTest, EndsAtItsLimitAndIsContinued) {
+  Flush({});
+  PlanLevel0().value();
+  Flush({.step = 2});
+  limits_ = {.first_bytes = 2'000, .total_bytes = 50'000};
+  int jobs = 0;
+  for (; !versions_->version()->tables(0).empty() && jobs < 100; ++jobs) {
     PlanLevel0().value();
-    return parts_;
-  };
-  const int at_the_end = parts_with_operand_at(kKeys - 1);
-  EXPECT_GT(at_the_end, 2);
-  EXPECT_LT(parts_with_operand_at(kKeys / 4), at_the_end);
-  EXPECT_EQ(parts_with_operand_at(0), 0);
+  }
+  EXPECT_EQ(jobs, 7);  // The inputs have 12,000 entries of 29 bytes.
+}
+
+TEST_F(JobTest, TakesStepsAlthoughItWritesNothing) {
+  Flush({});
+  PlanLevel0().value();
+  Flush({.kind = Kind::kDelete});
+  limits_ = {.first_bytes = 10'000, .bytes_max = 40'000};
+  PlanLevel0().value();
+  EXPECT_EQ(steps_, 8);  // Of 10, 20 and then 40 kB, out of 304.
+  EXPECT_EQ(versions_->version()->table_count(), 0u);
 }
 
 TEST_F(JobTest, ReplacesDeeperLevelsIncrementally) {
   Flush({});
   PlanLevel0().value();
-  MergeInParts(1).value();
+  Compact(1).value();
   Flush({.step = 3});
   Flush({.first = 700, .end = 6200, .step = 2, .kind = Kind::kDelete});
   PlanLevel0().value();
   const std::size_t before = versions_->version()->tables(2).size();
-  const Result<void> failed = MergeInParts(1, 3);
+  const Result<void> failed = Compact(1, 3);
   ASSERT_FALSE(failed);
   Check();
   EXPECT_FALSE(versions_->version()->tables(1).empty());
@@ -234,7 +262,7 @@ TEST_F(JobTest, ReplacesDeeperLevelsIncrementally) {
   PlanLevel0().value();
   files_max_ = 0;
   const std::size_t upper = versions_->version()->tables(1).size();
-  MergeInParts(1).value();
+  Compact(1).value();
   EXPECT_TRUE(versions_->version()->tables(1).empty());
   EXPECT_LE(files_max_, upper + before + 5);
 }

@@ -34,7 +34,8 @@ std::size_t SmallRunsAmong(TableSpan newest, const PickerInputs& in) {
       !Obstacles(in.version, 0).empty()) {
     return 0;
   }
-  const std::uint64_t bytes_max = DiskShares(in.limits.local_bytes_max).uninstalled_bytes();
+  const std::uint64_t bytes_max = std::min(
+      DiskShares(in.limits.local_bytes_max).uninstalled_bytes(), in.rules.combined_bytes_max);
   std::size_t count = 0;
   for (std::uint64_t bytes = 0, entries = 0; count < newest.size(); ++count) {
     const TableMeta& next = newest[count]->meta();
@@ -90,6 +91,18 @@ Level0Verdict JudgeTiered(const PickerInputs& in, const Level0Facts& facts, bool
   return {is_full ? Reason::kFull : Reason::kHasRoom};
 }
 
+// Brief runs may take many turns to finish a job, and each adds a table meanwhile. Those are
+// combined several at a time, because a run with a time limit may then not reach the job.
+Level0Verdict JudgeUnfinished(const PickerInputs& in, const Level0Facts& /*facts*/, bool is_full) {
+  const TableSpan level0 = in.version.tables(0);
+  const TableSpan newer(level0.begin(), std::ranges::find_if(level0, IsUnfinished));
+  const std::size_t count = SmallRunsAmong(newer, in);
+  if (2 * newer.size() >= in.limits.level0_tables_max && 4 * count >= in.limits.level0_tables_max) {
+    return {Reason::kQueuedBehindJob, count};
+  }
+  return {is_full ? Reason::kFull : Reason::kUnfinished};
+}
+
 LayoutPolicy LeveledPolicy(const PickerInputs& in) {
   return {.eagerness = in.rules.idleness(),
           .settles = in.rules.settles_below != TableNumber{} && !in.rules.is_minimal,
@@ -116,8 +129,10 @@ LayoutPolicy LayoutPolicyFor(const PickerInputs& inputs) {
 
 Level0Verdict JudgeLevel0(const PickerInputs& inputs, const Level0Facts& facts) {
   const bool is_full = Fullness(inputs.version, 0, inputs.limits) >= 1;
-  const Level0Verdict verdict =
-      (inputs.limits.is_tiered ? JudgeTiered : JudgeLeveled)(inputs, facts, is_full);
+  const auto judge = facts.is_unfinished       ? JudgeUnfinished
+                     : inputs.limits.is_tiered ? JudgeTiered
+                                               : JudgeLeveled;
+  const Level0Verdict verdict = judge(inputs, facts, is_full);
   FIRN_INVARIANT("I-C4", !is_full || verdict.reason != Reason::kHasRoom);
   FIRN_INVARIANT("I-C12", verdict.combined_tables != 1);
   return verdict;
@@ -132,6 +147,9 @@ std::size_t LocalRunsToCombine(const PickerInputs& inputs) {
   std::uint64_t entries = 0;
   for (std::size_t i = 0; i < level0.size() && level0[i]->place() != TablePlace::kCold; ++i) {
     const TableMeta& table = level0[i]->meta();
+    if (table.is_narrowed() || newer_bytes + table.bytes() > inputs.rules.combined_bytes_max) {
+      break;
+    }
     entries += table.properties.entry_count;
     if (entries <= inputs.table_entries_max && table.bytes() <= 2 * newer_bytes) {
       count = i + 1;

@@ -36,6 +36,7 @@ struct Level0Facts {
   double weight = 0;  // See TableMeta::weight.
   double target_weight = 0;
   bool is_worth_moving = false;  // What reads gain is at least the cost.
+  bool is_unfinished = false;    // The other facts are about UnfinishedInLevel0.
 };
 
 struct Level0Verdict {
@@ -44,8 +45,10 @@ struct Level0Verdict {
     // The newest tables are combined.
     kTooLightToMove,   // It is full.
     kManySmallTables,  // It is tiered, and they would soon turn cold.
+    kQueuedBehindJob,  // They wait for an unfinished one.
     // It moves down.
     kFull,
+    kUnfinished,
     kOutweighsDeeperLevels,
     kAtRest,
   };

@@ -14,7 +14,6 @@
 #include "base/strong_id.h"
 #include "db/compaction/blob_codecs.h"
 #include "db/compaction/job.h"
-#include "db/compaction/local_limit.h"
 #include "db/compaction/plan_fitter.h"
 #include "db/compaction/plan_runner.h"
 #include "db/compaction/salvager.h"
@@ -58,7 +57,7 @@ class ManualCompaction {
     }
     FIRN_TRY(CompactTables(std::move(plan)));
     setup_.runner.DeleteInputs();
-    // One step may drop values from the blob files that an earlier one has written.
+    // One job may drop values from the blob files that an earlier one has written.
     for (const auto& table :
          setup_.tree.version()->Overlapping(bounds.target_level, bounds.range)) {
       for (const BlobUse& use : table->meta().properties.blob_uses) {
@@ -72,8 +71,8 @@ class ManualCompaction {
  private:
   Result<void> CompactTables(CompactionPlan plan) {
     const PlanBounds bounds = plan.bounds();
-    if (plan.kind != PlanKind::kInSteps &&
-        FitsLocalLimit(plan, DiskShares(setup_.engine.limits.local_bytes_max)) &&
+    plan.has_steps = setup_.runner.RequestSteps(plan);
+    if (plan.kind != PlanKind::kByLevel &&
         setup_.engine.FreeBytes() >= SpaceNeededFor(plan, setup_.engine.options.table_bytes)) {
       FIRN_TRY_ASSIGN(const bool is_done, RunUnlessDamaged(std::move(plan)));
       if (is_done) {
@@ -81,7 +80,7 @@ class ManualCompaction {
       }
     }
     plan = {};  // Unpin the input files.
-    return RunInSteps(bounds.range, bounds.level, bounds.target_level);
+    return RunByLevel(bounds.range, bounds.level, bounds.target_level);
   }
 
   // Returns false if the job found new damage.
@@ -96,9 +95,9 @@ class ManualCompaction {
     return result.has_value();
   }
 
-  Result<void> RunInSteps(const KeyRange& range, int level, int target_level) {
+  Result<void> RunByLevel(const KeyRange& range, int level, int target_level) {
     FIRN_TRY(SalvageAll());
-    // Tables that no step touches, or that only move, are rewritten last.
+    // Tables that no job touches, or that only move, are rewritten last.
     std::vector<TableNumber> last;
     for (int each = level; each <= target_level; ++each) {
       for (const auto& table : setup_.tree.version()->Overlapping(each, range)) {
@@ -111,56 +110,32 @@ class ManualCompaction {
     }
     for (const TableNumber number : last) {
       if (auto plan = PlanRewrite(*setup_.tree.version(), target_level, number)) {
-        AddSmallNeighbours(*plan, last);
-        FIRN_TRY(RunStep(*std::exchange(plan, std::nullopt)));
+        FIRN_TRY(RunOneJob(*std::exchange(plan, std::nullopt)));
       }
     }
     return {};
   }
 
-  // Under a local limit, steps are the rule, and each small table costs requests. So a rewrite
-  // takes the following tables along, if they are among `numbers` and fit.
-  void AddSmallNeighbours(CompactionPlan& plan, const std::vector<TableNumber>& numbers) const {
-    const std::uint64_t limit = setup_.engine.limits.local_bytes_max;
-    if (limit == 0) {
-      return;
-    }
-    const std::uint64_t bytes_max =
-        std::min(DiskShares(limit).uninstalled_bytes(), setup_.engine.FreeBytes() / 4);
-    const std::shared_ptr<const Version> version = setup_.tree.version();
-    const TableList& level = version->tables(plan.target_level);
-    const auto first = std::ranges::find(level, plan.inputs.front().tables.front());
-    std::uint64_t bytes = 0;
-    const TableSpan tables(first, std::find_if(first, level.end(), [&](const auto& table) {
-                             bytes += table->meta().bytes();
-                             return bytes > bytes_max ||
-                                    std::ranges::count(numbers, table->meta().name.number) == 0;
-                           }));
-    if (tables.size() > 1) {
-      plan = PlanInPlace(*version, plan.target_level, tables).value_or(plan);
-    }
-  }
-
-  // Each step moves some keys of a table down or finds it damaged. Level-0 tables after `newest`
+  // Each job moves a table down or finds it damaged. Level-0 tables after `newest`
   // are not part of the request.
   Result<void> MoveDown(int level, const KeyRange& range, SequenceNumber newest) {
     bool is_retry = false;
     while (level > 0 || HasMovableTableUpTo(*setup_.tree.version(), newest)) {
-      auto plan = PlanStep(*setup_.tree.version(), level, range);
+      auto plan = PlanNextMove(*setup_.tree.version(), level, range);
       if (!plan) {
         break;
       }
-      Result<void> stepped = RunStep(*std::exchange(plan, std::nullopt));
+      Result<void> moved = RunOneJob(*std::exchange(plan, std::nullopt));
       // If tombstones free less than PlanFitter has hoped, its next plan is smaller.
-      if (!stepped && (is_retry || stepped.error().code != ErrorCode::kNoSpace)) {
-        return stepped;
+      if (!moved && (is_retry || moved.error().code != ErrorCode::kNoSpace)) {
+        return moved;
       }
-      is_retry = !stepped;
+      is_retry = !moved;
     }
     return {};
   }
 
-  Result<void> RunStep(CompactionPlan plan) {
+  Result<void> RunOneJob(CompactionPlan plan) {
     FIRN_TRY(RunUnlessDamaged(std::move(plan)));
     setup_.runner.DeleteInputs();
     return SalvageAll();

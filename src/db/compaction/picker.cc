@@ -55,6 +55,16 @@ std::uint64_t UncompressedBytesIn(TableSpan tables) {
   return bytes;
 }
 
+// The job that finishes the upper table will then also consume this one.
+bool IsBelowUnfinished(const Version& version, int level, TableSpan table) {
+  for (int above = 0; above < level; ++above) {
+    if (std::ranges::any_of(version.Overlapping(above, RangeOf(table)), IsUnfinished)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // The size of some tables.
 struct Mass {
   double bytes = 0;   // What a compaction reads.
@@ -319,20 +329,30 @@ class Picker {
     if (!policy_.awaits_reason_to_move_isolated || is_full || idleness() > 0 || settling_gain > 0) {
       OfferIsolated();
     }
-    const TableList tables = MovableTables(version_, 0);
+    // On a full disk, the newer tables may have the deletes that free space.
+    const TableList unfinished = is_disk_full() ? TableList() : UnfinishedInLevel0(version_);
+    TableList tables = MovableTables(version_, 0);
+    std::erase_if(tables, [&unfinished](const auto& table) {
+      return !unfinished.empty() && std::ranges::count(unfinished, table) == 0;
+    });
     const Mass own = Mass().Add(tables);
     Mass mass = own;
-    const auto plan = [this, left_out = SplitTargets(0, tables, mass)] {
-      return Level0Waits(version_, in_.limits) ? std::nullopt : PlanLevel(version_, 0, left_out);
+    const auto plan = [this, unfinished, left_out = SplitTargets(0, tables, mass)] {
+      return Level0Waits(version_, in_.limits) ? std::nullopt
+             : unfinished.empty()              ? PlanLevel(version_, 0, left_out)
+                                               : PlanDown(version_, 0, unfinished, left_out);
     };
     const bool is_small = own.weight < 4 * static_cast<double>(in_.limits.small_table_bytes);
     const double gain = own.weight * (is_small ? kSmallLevel0Price : kLevel0Price);
     const double cost = mass.bytes + mass.saved;  // Dense tables take no less time.
     const Level0Verdict verdict = JudgeLevel0(in_, {.weight = own.weight,
                                                     .target_weight = mass.weight - own.weight,
-                                                    .is_worth_moving = gain >= cost});
+                                                    .is_worth_moving = gain >= cost,
+                                                    .is_unfinished = !unfinished.empty()});
     if (verdict.moves_down()) {
-      candidates_.push_back({PickReason::kLevel0Full, gain, cost, plan});
+      const bool only_finishes = verdict.reason == Level0Verdict::Reason::kUnfinished;
+      candidates_.push_back(
+          {only_finishes ? PickReason::kUnfinished : PickReason::kLevel0Full, gain, cost, plan});
     } else if (const std::size_t count = verdict.combined_tables; count > 0) {
       OfferNewest(count, PickReason::kSmallRuns, FilesSavedBy(count));
     }
@@ -420,8 +440,11 @@ class Picker {
       }
       const TableSpan table = all.subspan(i, 1);
       const Mass own = Mass().Add(table);
-      OfferGain({level, table, false}, own,
-                [=, this] { return PlanInPlace(version_, level, table); });
+      const auto in_place = [=, this] { return PlanInPlace(version_, level, table); };
+      OfferGain({level, table, false}, own, in_place);
+      if (all[i]->meta().is_narrowed() && !IsBelowUnfinished(version_, level, table)) {
+        candidates_.push_back({PickReason::kUnfinished, 0, own.bytes, in_place});
+      }
       if (!rules_.is_minimal && level >= policy_.combines_neighbours_from &&
           i + kNeighbours <= all.size() && own.weight < FilesSavedBy(kNeighbours)) {
         OfferNeighbours(level, all.subspan(i, kNeighbours));

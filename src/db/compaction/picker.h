@@ -43,6 +43,8 @@ struct PickRules {
   bool may_filter = true;
   bool may_fold_operands = true;
   ColdInputs cold_inputs = ColdInputs::kRead;
+  // A job within level 0 has a single step, so it combines at most this many bytes.
+  std::uint64_t combined_bytes_max = UINT64_MAX;
 
   double idleness() const { return is_minimal ? 0 : 1 - load; }
 };
@@ -78,7 +80,8 @@ enum class PickReason : std::uint8_t {
   kRangeDebt,
   kReclaim,  // The gain is at least the cost, or the disk is full.
   kLevelFull,
-  kUnsettled,  // A file is not yet dense, and nothing else runs. Its cost is uncompressed.
+  kUnfinished,  // An interrupted job has left narrowed tables.
+  kUnsettled,   // A file is not yet dense, and nothing else runs. Its cost is uncompressed.
 };
 
 struct Decision {

@@ -50,9 +50,9 @@ std::string Describe(const CompactionPlan& plan) {
 
 // "reclaim, gain 900, cost 100: L1: 7 -> L1"
 std::string Describe(const Decision& decision) {
-  constexpr std::array kReasons = {"damaged",    "obsolete",     "isolated",
-                                   "small runs", "level 0 full", "range debt",
-                                   "reclaim",    "level full",   "unsettled"};
+  constexpr std::array kReasons = {"damaged",      "obsolete",   "isolated", "small runs",
+                                   "level 0 full", "range debt", "reclaim",  "level full",
+                                   "unfinished",   "unsettled"};
   return std::string(kReasons.at(static_cast<std::size_t>(decision.reason))) + ", gain " +
          std::to_string(std::lround(decision.gain)) + ", cost " +
          std::to_string(std::lround(decision.cost)) + ": " +
@@ -72,10 +72,12 @@ KeyRange ParseRange(const std::string& word) {
 //             5 tombstones; the default is one entry. "@9=500" references 500 bytes of blob file 9,
 //             and '!' marks damage. Higher numbers hold newer writes. "blobs: 9=2000 …"
 //             In both, "~900" gives the uncompressed size, and '*' marks a settled file.
+//             "^b" narrows a table to the keys from b on.
 //   account N [garbage= expired= deleted= overwritten= tombstones= depth= ranges= untouched=N
 //             history= history-below= obsolete=1 aged=1]
 //   pick [effort=least|load|rest] [running=1-2:a..f] [budget=spent] [range-debt=1]
-//        [settles-below=N] [room=N] [rewriting=BLOB]; files settle from 500 bytes on
+//        [settles-below=N] [room=N] [rewriting=BLOB] [combined=N]; files settle from 500
+//        bytes on
 //   judge-level0 [worth=1] [at-rest=1]
 //   oldest-of-level0 BYTES, plan-level N, plan-range [from..to], debt, targets, pressure
 //   [merges=off]
@@ -162,14 +164,18 @@ class Shape {
       inputs.room_bytes = std::stoull(room);
     }
     inputs.rules.settles_below = {std::stoull(command.Get("settles-below", "0"))};
+    if (const std::string bytes = command.Get("combined"); !bytes.empty()) {
+      inputs.rules.combined_bytes_max = std::stoull(bytes);
+    }
     inputs.dense_bytes_min = 500;
     const std::optional<Decision> decision = PickCompaction(inputs);
     return decision ? Describe(*decision) : "nothing";
   }
 
   std::string JudgeLevel0(const golden::Command& command) const {
-    constexpr std::array kReasons = {"has room", "too light to move",       "many small tables",
-                                     "full",     "outweighs deeper levels", "at rest"};
+    constexpr std::array kReasons = {
+        "has room", "too light to move", "many small tables",       "queued behind a job",
+        "full",     "unfinished",        "outweighs deeper levels", "at rest"};
     const LevelLimits limits = limits_.For(*version_);
     const Level0Verdict verdict =
         firn::JudgeLevel0({.version = *version_,
@@ -272,6 +278,9 @@ class Shape {
     meta.properties.largest_sequence = {number};
     meta.properties.smallest_key = smallest;
     meta.properties.largest_key = largest;
+    if (const auto at = word.find('^'); at != std::string::npos) {
+      meta.consumed_below = word.substr(at + 1, 1);
+    }
     return meta;
   }
 
@@ -289,6 +298,12 @@ TEST(Picker, MatchesGoldenFile) {
 TEST(Picker, NamesTheReasonOfEachVerdictOnLevel0) {
   Shape shape;
   golden::RunFile("src/db/compaction/testdata/level0.golden",
+                  [&shape](const golden::Command& command) { return shape.Run(command); });
+}
+
+TEST(Picker, FinishesInterruptedJobs) {
+  Shape shape;
+  golden::RunFile("src/db/compaction/testdata/unfinished.golden",
                   [&shape](const golden::Command& command) { return shape.Run(command); });
 }
 

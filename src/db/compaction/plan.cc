@@ -54,7 +54,6 @@ std::optional<CompactionPlan> CompletePlan(const Version& version,
     plan.grandparents = version.Overlapping(target_level + 1, plan.range());
   }
   if (level == 0) {
-    plan.kind = target_level == 1 ? PlanKind::kRewriteInParts : PlanKind::kRewrite;
     plan.empty_tables = version.empty_tables();
   }
   return plan;
@@ -109,13 +108,6 @@ bool CompactionPlan::reads_cold_table() const {
          });
 }
 
-bool CompactionPlan::holds_operands() const {
-  return std::ranges::any_of(inputs, [](const CompactionInput& input) {
-    return std::ranges::any_of(input.tables,
-                               [](const auto& table) { return table->meta().holds_operands; });
-  });
-}
-
 KeyRange CompactionPlan::range() const {
   KeyRange range;
   for (const CompactionInput& input : inputs) {
@@ -134,11 +126,9 @@ PlanBounds CompactionPlan::bounds() const {
   return bounds;
 }
 
-TableSpan CompactionPlan::ReplacedInParts() const {
-  const bool replaces = kind == PlanKind::kRewriteInParts &&
-                        inputs.front().level + 1 == target_level &&
-                        inputs.back().level == target_level;
-  return replaces ? TableSpan(inputs.back().tables) : TableSpan();
+TableSpan CompactionPlan::targets() const {
+  const bool has_any = inputs.size() > 1 && inputs.back().level == target_level;
+  return has_any ? TableSpan(inputs.back().tables) : TableSpan();
 }
 
 bool ReadsColdFile(const CompactionPlan& plan, const Version& version) {
@@ -166,6 +156,23 @@ TableList MovableTables(const Version& version, int level) {
   const Obstacles obstacles(version, level);
   TableList tables = WithoutDamaged(version.tables(level));
   std::erase_if(tables, [&obstacles](const auto& table) { return obstacles.Keeps(*table); });
+  return tables;
+}
+
+bool IsUnfinished(const std::shared_ptr<const TableFile>& table) {
+  return table->meta().is_narrowed() && !IsDamaged(*table);
+}
+
+TableList UnfinishedInLevel0(const Version& version) {
+  const TableList& level0 = version.tables(0);
+  TableList tables;
+  KeyRange range;
+  for (const auto& table : TableSpan(std::ranges::find_if(level0, IsUnfinished), level0.end())) {
+    if (tables.empty() || table->meta().largest_key() >= range.smallest) {
+      tables.push_back(table);
+      range.Extend(table->meta());
+    }
+  }
   return tables;
 }
 
@@ -250,7 +257,7 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   // Check the widened range: entries that a multi-level compaction holds above a damaged table
   // would end up above newer versions in the levels between.
   if (plan && MeetsDamage(version, target_level, all)) {
-    plan->kind = PlanKind::kInSteps;
+    plan->kind = PlanKind::kByLevel;
   }
   if (plan) {
     plan->purges_blob_files = true;
@@ -258,7 +265,8 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   return plan;
 }
 
-std::optional<CompactionPlan> PlanStep(const Version& version, int level, const KeyRange& range) {
+std::optional<CompactionPlan> PlanNextMove(const Version& version, int level,
+                                           const KeyRange& range) {
   if (level == 0) {
     return PlanLevel(version, 0);
   }

@@ -36,10 +36,8 @@ struct PlanBounds {
 };
 
 enum class PlanKind : std::uint8_t {
-  // Reads the inputs, and replaces them with its outputs at the end (job.h).
+  // Reads the inputs, and replaces them with its outputs (job.h).
   kRewrite,
-  // Like kRewrite, but replaces inputs of the target level as the job proceeds, to save space.
-  kRewriteInParts,
   // No input overlaps another or anything in the target: the tables change level unread.
   kTrivialMove,
   // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
@@ -48,8 +46,8 @@ enum class PlanKind : std::uint8_t {
   kSalvage,
   // Drops the garbage of a blob file (blob_rewrite.h). Has no inputs, and thus no bounds.
   kBlobRewrite,
-  // Overlaps a damaged table, so it cannot run as one job. PlanStep takes a level at a time.
-  kInSteps,
+  // Overlaps a damaged table, so it cannot run as one job. PlanNextMove takes a level at a time.
+  kByLevel,
 };
 
 // The chunks of a blob file with ordinals in [begin, end), and the codec that they should have.
@@ -79,22 +77,22 @@ struct CompactionPlan {
   std::vector<ChunkSpan> recompressed{};  // For kBlobRewrite. Ascending.
   // For a manual compaction: leaves no garbage and no old codec in the inputs' blob files.
   bool purges_blob_files = false;
-  // Outputs end where the grandparents do, which are then the last level (stack_picker.h). Parts
-  // are installed even if they replace nothing, so that they can leave the disk.
+  // Outputs end where the grandparents do, which are then the last level (stack_picker.h).
   bool is_tiered = false;
-  // An output ends with each input of the target level, so that every part is a single table.
+  // The job installs its outputs as it goes (job.h). PlanRunner decides that.
+  bool has_steps = false;
+  // A step ends with each input of the target level, so that this can be deleted.
   bool is_short_of_space = false;
   Settling settling = Settling::kNo;
 
   std::uint64_t input_bytes() const;
   std::vector<TableNumber> input_numbers() const;         // Ascending.
   std::vector<BlobFileId> referenced_blob_files() const;  // Ascending.
-  bool holds_operands() const;
   bool reads_cold_table() const;
   KeyRange range() const;
   PlanBounds bounds() const;
-  // The inputs that are replaced as the job proceeds.
-  TableSpan ReplacedInParts() const;
+  // The inputs in the target level, if others move down to them.
+  TableSpan targets() const;
 };
 
 // Whether the job would download a table or a blob file.
@@ -105,6 +103,13 @@ KeyRange RangeOf(TableSpan tables);
 TableSpan OverlapIn(const Version& version, int level, const KeyRange& range);
 // The tables of a level that can move down, in its order.
 TableList MovableTables(const Version& version, int level);
+
+// Whether the table is narrowed, and a compaction can read the rest.
+bool IsUnfinished(const std::shared_ptr<const TableFile>& table);
+// What an interrupted job has left in level 0: the newest such table and the older ones, except
+// those that it has held back above damage. A job that took more would start again at an earlier
+// key, and brief runs would never end it.
+TableList UnfinishedInLevel0(const Version& version);
 
 // A running job can find a table damaged at any time, also after a caller has chosen it. Each of
 // these functions returns nullopt if no intact input is left.
@@ -120,9 +125,10 @@ std::optional<CompactionPlan> PlanLevel(const Version& version, int level, Table
 // levels, at least level 1. Returns nullopt if there is nothing to compact.
 std::optional<CompactionPlan> PlanRange(const Version& version,
                                         const std::optional<KeyRange>& range);
-// Plans the next step of moving `range` down from `level`: all of level 0, or one deeper table.
+// Plans the next job that moves `range` down from `level`: all of level 0, or one deeper table.
 // Returns nullopt when nothing more can move.
-std::optional<CompactionPlan> PlanStep(const Version& version, int level, const KeyRange& range);
+std::optional<CompactionPlan> PlanNextMove(const Version& version, int level,
+                                           const KeyRange& range);
 // Plans to rewrite one table. Returns nullopt if it is missing or damaged.
 std::optional<CompactionPlan> PlanRewrite(const Version& version, int level, TableNumber number);
 // Shrinks the plan to the oldest level-0 tables that fit in `bytes_max`, keeping at least one.

@@ -45,9 +45,9 @@ OutputBounds::OutputBounds(const CompactionPlan& plan)
   }
 }
 
-void OutputBounds::AssertCover(const VersionEdit& edit,
-                               const std::optional<std::string>& released) const {
-  for (const VersionEdit::Added& added : edit.added) {
+void OutputBounds::AssertCover(const VersionEdit& outputs, const std::string& lower,
+                               const std::optional<std::string>& upper) const {
+  for (const VersionEdit::Added& added : outputs.added) {
     const TableMeta& output = added.table;
     if (output.name.is_blob_file()) {
       continue;
@@ -58,28 +58,16 @@ void OutputBounds::AssertCover(const VersionEdit& edit,
                    Describe(output.name));
     FIRN_INVARIANT("I-V3", output.properties.largest_sequence <= largest_sequence_,
                    Describe(output.name), output.properties.largest_sequence, largest_sequence_);
-    if (added.level == bounds_.target_level) {
-      FIRN_INVARIANT("I-C13", !released || *released < output.smallest_key(),
-                     Describe(output.name));
-    } else {
+    FIRN_INVARIANT("I-C5",
+                   lower <= output.smallest_key() && (!upper || output.largest_key() < *upper),
+                   Describe(output.name));
+    if (added.level != bounds_.target_level) {
       const bool is_held = std::ranges::any_of(
           holds_, [&output](const HeldRange& hold) { return hold.range.Overlaps(output); });
       FIRN_INVARIANT("I-C6", added.level == bounds_.level && is_held, Describe(output.name),
                      added.level);
     }
-    AssertCoverBlobUses(output, edit);
-  }
-}
-
-void OutputBounds::AssertCoverPart(const VersionEdit& part,
-                                   const std::optional<std::string>& released) const {
-  AssertCover(part, released);
-  for (const VersionEdit::Removed& removed : part.removed) {
-    FIRN_INVARIANT("I-C5", removed.level == bounds_.target_level, Describe(removed.table),
-                   removed.level);
-  }
-  for (const VersionEdit::Added& added : part.added) {
-    FIRN_INVARIANT("I-C8", !added.table.holds_operands, Describe(added.table.name));
+    AssertCoverBlobUses(output, outputs);
   }
 }
 

@@ -24,10 +24,9 @@ class OutputBounds {
  public:
   explicit OutputBounds(const CompactionPlan& plan);
 
-  // The job has left the target level up to the key `released` to other jobs.
-  void AssertCover(const VersionEdit& edit, const std::optional<std::string>& released) const;
-  // The same for an edit that is not the job's last.
-  void AssertCoverPart(const VersionEdit& part, const std::optional<std::string>& released) const;
+  // The outputs are those of a step over the keys in [lower, upper).
+  void AssertCover(const VersionEdit& outputs, const std::string& lower,
+                   const std::optional<std::string>& upper) const;
 
  private:
   void AssertCoverBlobUses(const TableMeta& output, const VersionEdit& edit) const;

@@ -33,29 +33,25 @@ TEST_F(PlanChecksDeathTest, APlanMayNotSkipALevel) {
 }
 
 TEST_F(PlanChecksDeathTest, OutputsStayWithinThePlan) {
-  bounds_.AssertCover(EditAdding({FakeTable(1, 1, "c", "p")}), "b");
-  EXPECT_DEATH(bounds_.AssertCover(EditAdding({FakeTable(1, 1, "c", "p")}), "c"), "I-C13");
-  EXPECT_DEATH(bounds_.AssertCover(EditAdding({FakeTable(1, 1, "c", "q")}), {}), "I-C13");
-  EXPECT_DEATH(bounds_.AssertCover(EditAdding({FakeTable(1, 10, "c", "p")}), {}), "I-V3");
-  EXPECT_DEATH(bounds_.AssertCover(EditAdding({FakeTable(0, 1, "c", "p")}), {}), "I-C6");
+  bounds_.AssertCover(EditAdding({FakeTable(1, 1, "c", "p")}), "", {});
+  EXPECT_DEATH(bounds_.AssertCover(EditAdding({FakeTable(1, 1, "c", "q")}), "", {}), "I-C13");
+  EXPECT_DEATH(bounds_.AssertCover(EditAdding({FakeTable(1, 10, "c", "p")}), "", {}), "I-V3");
+  EXPECT_DEATH(bounds_.AssertCover(EditAdding({FakeTable(0, 1, "c", "p")}), "", {}), "I-C6");
 }
 
 TEST_F(PlanChecksDeathTest, ANewReferenceNeedsANewBlobFile) {
   VersionEdit edit = EditAdding({FakeTable(1, 1, "c", "p")});
   edit.added[0].table.properties.blob_uses = {{.file = {2}, .bytes = 100}};
-  EXPECT_DEATH(bounds_.AssertCover(edit, {}), "I-B2");
+  EXPECT_DEATH(bounds_.AssertCover(edit, "", {}), "I-B2");
   edit.added.emplace_back(FakeTable(0, 2, "", "")).table.name.blob = {2};
-  bounds_.AssertCover(edit, {});
+  bounds_.AssertCover(edit, "", {});
 }
 
-TEST_F(PlanChecksDeathTest, OnlyTheLastEditMayHoldOperandsOrRemoveUpperTables) {
-  VersionEdit edit = EditAdding({FakeTable(1, 1, "c", "p")});
-  bounds_.AssertCoverPart(edit, {});
-  edit.added[0].table.holds_operands = true;
-  EXPECT_DEATH(bounds_.AssertCoverPart(edit, {}), "I-C8");
-  edit.removed.push_back({.level = 0, .table = version_->tables(0)[0]->meta().name});
-  EXPECT_DEATH(bounds_.AssertCoverPart(edit, {}), "I-C5");
-  bounds_.AssertCover(edit, {});
+TEST_F(PlanChecksDeathTest, OutputsStayWithinTheirStep) {
+  const VersionEdit edit = EditAdding({FakeTable(1, 1, "d", "k")});
+  bounds_.AssertCover(edit, "d", "l");
+  EXPECT_DEATH(bounds_.AssertCover(edit, "e", "l"), "I-C5");
+  EXPECT_DEATH(bounds_.AssertCover(edit, "d", "k"), "I-C5");
 }
 
 }  // namespace

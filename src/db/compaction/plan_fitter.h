@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Fits a compaction to the free disk space. If space is short, it is installed in parts, and in
-// level 0 the oldest tables can go first. Merge operands rule out parts, so a table with operands
-// moves down one key range at a time. The smallest plan runs even if it might not fit, because
-// outputs are often smaller than inputs and a failure is harmless. Does no I/O. Thread-safe.
+// Fits a compaction to the free disk space. If space is short, its steps are as small as its
+// targets, and in level 0 the oldest tables can go first. A job without steps takes one key range
+// at a time. The smallest plan runs even if it might not fit, because outputs are often smaller
+// than inputs and a failure is harmless. Does no I/O. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -17,13 +17,9 @@ namespace firn {
 // Room for a manifest edit, which even a job that writes no table needs.
 inline constexpr std::uint64_t kManifestEditBytes = 64 << 10;
 
-// Returns the extra disk space needed. A compaction in parts frees target-level inputs as it goes,
-// so it needs space only for the upper level and a few outputs, unless it has merge operands.
+// Returns the extra disk space needed. A job in steps frees each input once it has passed it. So it
+// needs space for one table of each sorted run, and for the outputs of one step.
 std::uint64_t SpaceNeededFor(const CompactionPlan& plan, std::uint64_t table_bytes);
-
-// Moves only the top table of a stack down, because only a compaction into the next level can be
-// installed in parts.
-CompactionPlan TopOfStack(CompactionPlan stack, const Version& version);
 
 class PlanFitter {
  public:
@@ -44,7 +40,7 @@ class PlanFitter {
     // For kRun, the most space that it takes. For kNoSpace, the least that is worth a try.
     std::uint64_t bytes = 0;
   };
-  // Requires a plan of kind kRewrite or kRewriteInParts.
+  // Requires a plan of kind kRewrite.
   Fitted Fit(CompactionPlan plan, const Version& version, const Disk& disk);
 
  private:

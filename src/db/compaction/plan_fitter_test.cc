@@ -14,12 +14,14 @@ namespace {
 
 using Verdict = PlanFitter::Verdict;
 
-// Every input has 1,000 bytes. A job in parts keeps two outputs ahead, which is 1,200 bytes.
+// Every input has 1,000 bytes. A job in steps keeps two outputs ahead, which is 1,200 bytes.
 class PlanFitterTest : public testing::Test {
  protected:
   PlanFitter::Fitted Fit(int level, const PlanFitter::Disk& disk) {
     const std::shared_ptr<const Version> version = FakeVersion(tables_);
-    return fitter_.Fit(*PlanLevel(*version, level), *version, disk);
+    CompactionPlan plan = *PlanLevel(*version, level);
+    plan.has_steps = has_steps_;
+    return fitter_.Fit(plan, *version, disk);
   }
   // They may delete 1,800 bytes.
   void AddTombstones() {
@@ -30,33 +32,31 @@ class PlanFitterTest : public testing::Test {
                                              FakeTable(0, 5, "a", "z"), FakeTable(1, 4, "a", "z"),
                                              FakeTable(2, 1, "a", "b"), FakeTable(2, 2, "c", "d"),
                                              FakeTable(2, 3, "e", "f")};
+  bool has_steps_ = true;
   PlanFitter fitter_{600};
 };
 
-TEST_F(PlanFitterTest, KeepsAPlanThatFits) {
-  const auto fitted = Fit(1, {4000});
-  EXPECT_EQ(fitted.verdict, Verdict::kRun);
-  EXPECT_EQ(fitted.plan.kind, PlanKind::kRewrite);
-  EXPECT_EQ(fitted.bytes, 4000 + kManifestEditBytes);
+TEST_F(PlanFitterTest, NeedsRoomForTheUpperTableAndTwoOutputs) {
+  for (const bool holds_operands : {false, true}) {
+    tables_[3].table.holds_operands = holds_operands;
+    const auto fitted = Fit(1, {4000});
+    EXPECT_EQ(fitted.verdict, Verdict::kRun);
+    EXPECT_FALSE(fitted.plan.is_short_of_space);
+    EXPECT_EQ(fitted.bytes, 2200 + kManifestEditBytes);
+  }
 }
 
-TEST_F(PlanFitterTest, InstallsInPartsIfASecondCopyDoesNotFit) {
+TEST_F(PlanFitterTest, FreesEachTargetAtOnceIfASecondCopyDoesNotFit) {
   const auto fitted = Fit(1, {3999});
   EXPECT_EQ(fitted.verdict, Verdict::kRun);
-  EXPECT_EQ(fitted.plan.kind, PlanKind::kRewriteInParts);
+  EXPECT_TRUE(fitted.plan.is_short_of_space);
   EXPECT_EQ(fitted.plan.input_bytes(), 4000u);
-  EXPECT_EQ(fitted.bytes, 2200 + kManifestEditBytes);
 }
 
-TEST_F(PlanFitterTest, TakesTheOldestTablesOfLevel0ThatFit) {
-  EXPECT_EQ(Fit(0, {3200}).plan.input_numbers(), (std::vector<TableNumber>{{4}, {5}, {6}}));
-  EXPECT_EQ(Fit(0, {3199}).plan.input_numbers(), (std::vector<TableNumber>{{4}, {5}}));
-}
-
-TEST_F(PlanFitterTest, MovesATableWithOperandsDownOneKeyRangeAtATime) {
-  tables_[3].table.holds_operands = true;
+TEST_F(PlanFitterTest, MovesATableDownOneKeyRangeAtATimeWithoutSteps) {
+  has_steps_ = false;
   EXPECT_TRUE(Fit(1, {4250}).plan.holds.empty());
-  for (const auto& [free, targets, first_left] : {std::tuple(4000u, 2u, "e"), {1200u, 1u, "c"}}) {
+  for (const auto& [free, targets, first_left] : {std::tuple(4000u, 2u, "e"), {2200u, 1u, "c"}}) {
     const auto fitted = Fit(1, {free});
     EXPECT_EQ(fitted.verdict, Verdict::kRun);
     EXPECT_EQ(fitted.plan.inputs.back().tables.size(), targets);
@@ -66,6 +66,11 @@ TEST_F(PlanFitterTest, MovesATableWithOperandsDownOneKeyRangeAtATime) {
   }
 }
 
+TEST_F(PlanFitterTest, TakesTheOldestTablesOfLevel0ThatFit) {
+  EXPECT_EQ(Fit(0, {3200}).plan.input_numbers(), (std::vector<TableNumber>{{4}, {5}, {6}}));
+  EXPECT_EQ(Fit(0, {3199}).plan.input_numbers(), (std::vector<TableNumber>{{4}, {5}}));
+}
+
 TEST_F(PlanFitterTest, TriesTheSmallestPlanWhileTwoOutputsFit) {
   EXPECT_EQ(Fit(0, {1200}).verdict, Verdict::kRun);
   const auto fitted = Fit(0, {1199});
@@ -73,22 +78,11 @@ TEST_F(PlanFitterTest, TriesTheSmallestPlanWhileTwoOutputsFit) {
   EXPECT_EQ(fitted.bytes, 1200u);
 }
 
-TEST_F(PlanFitterTest, NeedsASecondCopyForAPlanAcrossSeveralLevels) {
+TEST_F(PlanFitterTest, NeedsRoomForOneTableOfEachRunInAPlanAcrossSeveralLevels) {
   const std::shared_ptr<const Version> version = FakeVersion(tables_);
-  const auto fitted = fitter_.Fit(*PlanRange(*version, std::nullopt), *version, {6999});
-  EXPECT_EQ(fitted.verdict, Verdict::kNoSpace);
-  EXPECT_EQ(fitted.bytes, 7000u);
-}
-
-TEST_F(PlanFitterTest, TakesTheTopOfAStackThatDoesNotFit) {
-  const std::shared_ptr<const Version> version = FakeVersion(
-      {FakeTable(1, 3, "a", "z"), FakeTable(2, 2, "a", "z"), FakeTable(3, 1, "a", "z")});
-  CompactionPlan stack = *PlanRange(*version, std::nullopt);
-  stack.is_tiered = true;
-  const auto fitted = fitter_.Fit(stack, *version, {1200});
-  EXPECT_EQ(fitted.verdict, Verdict::kRun);
-  EXPECT_EQ(fitted.plan.input_numbers(), (std::vector<TableNumber>{{2}, {3}}));
-  EXPECT_TRUE(fitted.plan.is_tiered);
+  CompactionPlan plan = *PlanRange(*version, std::nullopt);
+  plan.has_steps = true;
+  EXPECT_EQ(SpaceNeededFor(plan, 600), 3000u + 1000 + 1200);
 }
 
 TEST_F(PlanFitterTest, AlternatesBetweenRelyingOnTombstonesAndShrinking) {

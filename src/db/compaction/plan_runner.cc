@@ -13,7 +13,6 @@
 #include "base/text/byte_size.h"
 #include "db/compaction/compaction_pacer.h"
 #include "db/compaction/job_phrases.h"
-#include "db/compaction/local_limit.h"
 #include "db/compaction/plan_checks.h"
 #include "db/compaction/salvager.h"
 #include "db/compaction/settling.h"
@@ -28,27 +27,28 @@
 #include "db/tree/snapshot_list.h"
 #include "db/tree/space_reserve.h"
 #include "db/tree/tree.h"
+#include "db/version/disk_shares.h"
 
 namespace firn {
 namespace {
 
-// Adds to `all` how much the parts of one job grow the tree, until the job ends. Thread-safe.
-class InstalledParts {
+// Adds to `all` how much the steps of one job grow the tree, until the job ends. Thread-safe.
+class InstalledSteps {
  public:
-  explicit InstalledParts(std::atomic<std::int64_t>& all) : all_(all) {}
-  ~InstalledParts() { all_ -= bytes_; }
-  InstalledParts(const InstalledParts&) = delete;
-  InstalledParts& operator=(const InstalledParts&) = delete;
+  explicit InstalledSteps(std::atomic<std::int64_t>& all) : all_(all) {}
+  ~InstalledSteps() { all_ -= bytes_; }
+  InstalledSteps(const InstalledSteps&) = delete;
+  InstalledSteps& operator=(const InstalledSteps&) = delete;
 
-  void Add(const VersionEdit& part, const Version& before) {
+  void Add(const VersionEdit& step, const Version& before) {
     std::int64_t bytes = 0;
-    for (const VersionEdit::Added& added : part.added) {
+    for (const VersionEdit::Added& added : step.added) {
       if (!added.table.name.is_blob_file()) {
         bytes += static_cast<std::int64_t>(added.table.uncompressed_bytes());
       }
     }
     before.ForEachTable([&](int, const TableMeta& table) {
-      if (std::ranges::count(part.removed, table.name, &VersionEdit::Removed::table) > 0) {
+      if (std::ranges::count(step.removed, table.name, &VersionEdit::Removed::table) > 0) {
         bytes -= static_cast<std::int64_t>(table.uncompressed_bytes());
       }
     });
@@ -200,8 +200,7 @@ Result<CompactionResult> PlanRunner::MoveOrDrop(const CompactionPlan& plan) {
 }
 
 Result<CompactionPlan> PlanRunner::MakeRoomFor(CompactionPlan plan) {
-  plan =
-      FitToLocalLimit(std::move(plan), *tree_.version(), DiskShares(setup_.limits.local_bytes_max));
+  plan.has_steps = RequestSteps(plan);
   FIRN_TRY_ASSIGN(std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
   free += uses_.reserve.held_bytes();
   PlanFitter::Fitted fitted =
@@ -232,28 +231,27 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
     setup_.scheduler().Yield();
   }
   const bool needs_sharing = phrases != nullptr && !HasRevisions() && AreSequencesCostly(plan);
-  const bool shares_later = needs_sharing && !plan.is_tiered && !TryInstallAtOnce(plan, control);
   TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   SequenceSharing sharing = SharingFor(plan, *version, shared_max, needs_sharing);
   CompactionPacer::Rests rests{.works_since = start};
   WriteController::Job report(uses_.controller, plan);
-  InstalledParts parts(duplicated_bytes_);
+  InstalledSteps steps(duplicated_bytes_);
   const auto install = [this, &readers](VersionEdit edit) {
     setup_.scheduler().Yield();
     edit.readers = readers.SequencesOfRanges();
     return tree_.Install({.edit = std::move(edit), .oldest_readable = readers.latest()});
   };
   // Do not hold the View, which would pin the current memtables for the whole compaction. Move the
-  // version into the job, or it would pin the tables that parts replace.
+  // version into the job, or it would pin the tables that steps replace.
   CompactionSetup setup{
       .output = output,
       .directory = setup_.directory,
       .version = std::move(version),
       .readers = readers,
       .sharing = std::move(sharing),
-      .leaves_outputs_unsettled = shares_later,
+      .steps = StepLimitsFor(plan, control),
       .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .relocated_bytes_max = RelocatedBytesMax(),
@@ -280,13 +278,13 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
             }
             return Pause(attempt, progress);
           },
-      .install = [this, &control, &install, &report, &parts](
-                     VersionEdit part, std::optional<std::string_view> last_key) -> Result<void> {
-        report.NoteInstalled(part);
-        parts.Add(part, *tree_.version());
-        FIRN_TRY(install(std::move(part)));
-        if (control.after_part && last_key) {
-          control.after_part(*last_key);
+      .install = [this, &control, &install, &report, &steps](
+                     VersionEdit step, const std::string& next_key) -> Result<void> {
+        report.NoteInstalled(step);
+        steps.Add(step, *tree_.version());
+        FIRN_TRY(install(std::move(step)));
+        if (control.after_step) {
+          control.after_step(next_key);
         }
         DeleteInputs();
         return {};
@@ -301,17 +299,38 @@ bool PlanRunner::HasRevisions() const {
   return setup_.environment.retention || !tree_.version()->applied().state.empty();
 }
 
-// In a part, entries from the upper level keep their sequences. Parts matter only under heavy load
-// or with little space.
-bool PlanRunner::TryInstallAtOnce(CompactionPlan& plan, const JobControl& control) const {
-  if (plan.ReplacedInParts().empty()) {
-    return true;
+// Level 0 counts its tables, so a job within it has only one output.
+bool PlanRunner::RequestSteps(const CompactionPlan& plan) const {
+  const bool is_large =
+      plan.input_bytes() > std::min<std::uint64_t>(setup_.options.table_bytes, setup_.FreeBytes());
+  FormatGate& format = tree_.format();
+  return plan.target_level > 0 && (is_large ? format.Request(FormatLevel::kNarrowedTables)
+                                            : format.Allows(FormatLevel::kNarrowedTables));
+}
+
+// A job that drops most of what it reads must also keep its progress.
+StepLimits PlanRunner::StepLimitsFor(const CompactionPlan& plan, const JobControl& control) const {
+  constexpr std::uint64_t kTablesPerStepMax = 8;
+  double merged = 1;
+  double quick = 1;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      const TableMeta& meta = table->meta();
+      merged += static_cast<double>(meta.properties.key_bytes + meta.properties.value_bytes);
+      quick += static_cast<double>(meta.quick_bytes());
+    }
   }
-  if ((control.lacks_time && control.lacks_time()) || SpareBytesFor(plan) < plan.input_bytes()) {
-    return false;
-  }
-  plan.kind = PlanKind::kRewrite;
-  return true;
+  const auto as_merged = [merged, quick](std::uint64_t quick_bytes) {
+    return quick_bytes == UINT64_MAX
+               ? UINT64_MAX
+               : static_cast<std::uint64_t>(static_cast<double>(quick_bytes) * merged / quick);
+  };
+  const std::uint64_t bytes_max =
+      std::max(as_merged(kTablesPerStepMax * setup_.options.table_bytes),
+               kTablesPerStepMax * setup_.options.table_bytes);
+  return {.first_bytes = std::min(as_merged(control.steps.first_bytes), bytes_max),
+          .bytes_max = bytes_max,
+          .total_bytes = as_merged(control.steps.total_bytes)};
 }
 
 SequenceSharing PlanRunner::SharingFor(const CompactionPlan& plan, const Version& version,
@@ -477,7 +496,8 @@ std::size_t PlanRunner::ReadMemoryBytes() const {
 std::size_t PlanRunner::SlicesMax(const CompactionPlan& plan, const JobControl& control) const {
   constexpr std::size_t kSlicesPerThread = 4;
   const unsigned threads = setup_.scheduler().threads();
-  return threads > 1 && !plan.is_tiered && control.can_split(plan) ? kSlicesPerThread * threads : 1;
+  const bool may_split = threads > 1 && !plan.is_tiered && control.steps.total_bytes == UINT64_MAX;
+  return may_split && control.can_split(plan) ? kSlicesPerThread * threads : 1;
 }
 
 HelperGate PlanRunner::GateFor(const CompactionPlan& plan, const JobControl& control) const {

@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string_view>
+#include <string>
 
 #include "base/mutex.h"
 #include "db/compaction/blob_collector.h"
@@ -54,8 +54,10 @@ struct JobControl {
   std::function<bool()> lacks_time{};
   // Once this is true, the job fails with kBusy.
   std::function<bool()> must_yield{};
-  // Reports that the job is done with the target level up to this key.
-  std::function<void(std::string_view last_key)> after_part{};
+  // Reports that the job is done with all keys below this one.
+  std::function<void(const std::string& next_key)> after_step{};
+  // For a job that a program waits for. In the units of TableMeta::quick_bytes.
+  StepLimits steps{};
   // If space is short, separated values keep their operands, and the filter does not replace them.
   bool may_postpone_values = false;
   // If false, the job calls no merge operator, and leaves its outputs due for the filter.
@@ -80,17 +82,20 @@ class PlanRunner {
   PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses);
 
   // Blocks until done. If space is short, it may compact fewer tables (plan_fitter.h). A plan of
-  // kind kInSteps is not allowed. Fails with kCorruption for an input, kNoSpace, kIo, kReadOnly or
+  // kind kByLevel is not allowed. Fails with kCorruption for an input, kNoSpace, kIo, kReadOnly or
   // kClosed. A job that is cancelled counts with the bytes that it has read and written.
   Result<CompactionResult> Run(CompactionPlan plan, const JobControl& control);
   // Call once no plan holds the inputs. Those that reads still use are left to a later call or
   // tick.
   void DeleteInputs();
 
+  // Returns whether a plan that rewrites tables can proceed in steps. Requests their format if the
+  // job is large enough to have some.
+  bool RequestSteps(const CompactionPlan& plan) const;
   // The memory that each thread of the job takes.
   std::size_t MemoryFor(const CompactionPlan& plan) const;
-  // What the installed parts of running jobs have added to the tree, while their inputs remain. A
-  // job counts a part before it installs it, and forgets its parts after its inputs are gone.
+  // What the steps of running jobs have added to the tree, where narrowed inputs count in full. A
+  // job counts a step before it installs it, and forgets its steps after its inputs are gone.
   std::int64_t duplicated_bytes() const { return duplicated_bytes_; }
 
  private:
@@ -112,7 +117,7 @@ class PlanRunner {
                                    std::shared_ptr<JobPhrases> phrases);
   Result<CompactionPlan> MakeRoomFor(CompactionPlan plan);
   bool HasRevisions() const;
-  bool TryInstallAtOnce(CompactionPlan& plan, const JobControl& control) const;
+  StepLimits StepLimitsFor(const CompactionPlan& plan, const JobControl& control) const;
   SequenceSharing SharingFor(const CompactionPlan& plan, const Version& version,
                              SequenceNumber sequence_max, bool may_scan) const;
   std::uint64_t RelocatedBytesMax() const;

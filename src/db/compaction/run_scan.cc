@@ -101,8 +101,10 @@ Result<void> RunScan::OpenNext() {
     if (!table) {
       return MarkDamaged(std::move(table).error());
     }
-    scan_ = std::make_unique<Table::Scan>(*std::move(table), Table::Scan::Cached::kUse, read_bytes_,
-                                          Table::Scan::LargeValues::kDeferred, bounds_.lower);
+    scan_ = std::make_unique<Table::Scan>(
+        *std::move(table), Table::Scan::Cached::kUse, read_bytes_,
+        Table::Scan::LargeValues::kDeferred,
+        std::max<std::string_view>(bounds_.lower, file.meta().consumed_below));
     FIRN_TRY(MarkDamaged(scan_->status()));
   } while (!scan_->valid());
   return Load();

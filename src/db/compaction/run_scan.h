@@ -2,8 +2,8 @@
 //
 // Combines the inputs of a compaction into one stream in entry order. Each level-0 table is one
 // source, as is each sorted level. Tables are released once read. The inputs
-// share no entry unless an earlier compaction was partly installed (job.h). Large values are not
-// loaded, because every source would hold one. Forward only; not thread-safe.
+// share no entry unless a release before 0.6.0 has left a compaction unfinished (I-V3). Large
+// values are not loaded, because every source would hold one. Forward only; not thread-safe.
 #pragma once
 
 #include <cstddef>

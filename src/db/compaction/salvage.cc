@@ -157,6 +157,8 @@ class Salvage {
 
   Result<void> WriteAll() {
     FIRN_TRY(FindDamagedBlocks());
+    std::erase_if(
+        blocks_, [this](const BlockInfo& block) { return block.separator < meta_.consumed_below; });
     std::size_t next = 0;
     for (const BlockRange& range : DamagedRanges(blocks_)) {
       FIRN_TRY(WriteIntact({.first = next, .end = range.first}));
@@ -222,14 +224,20 @@ class Salvage {
       return {};
     }
     TableOutput output(DenseLikeInput());
-    FIRN_TRY(output.Begin(level_, entries));
     std::string key;
     for (std::size_t i = range.first; i < range.end; ++i) {
       FIRN_TRY(PauseAt(i));
       FIRN_TRY_ASSIGN(const Block block, table_->ReadBlock(blocks_[i].extent));
       for (std::uint32_t at = 0; at < block.count(); ++at) {
-        FIRN_TRY(output.Add(block.EntryAt(at, key)));
+        const Entry entry = block.EntryAt(at, key);
+        if (entry.key >= meta_.consumed_below) {
+          FIRN_TRY(output.begun() ? Result<void>() : output.Begin(level_, entries));
+          FIRN_TRY(output.Add(entry));
+        }
       }
+    }
+    if (!output.begun()) {
+      return {};
     }
     FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output.Finish());
     for (TableMeta& file : files) {
@@ -276,10 +284,13 @@ class Salvage {
     FIRN_TRY(file.Append(bytes));
     FIRN_TRY(file.Keep());
     description.properties.file_bytes = bytes.size();
-    edit_.added.push_back({.level = level_,
-                           .table = {.name = name,
-                                     .properties = std::move(description.properties),
-                                     .holds_operands = meta_.holds_operands}});
+    edit_.added.push_back(
+        {.level = level_,
+         .table = {.name = name,
+                   .properties = std::move(description.properties),
+                   .holds_operands = meta_.holds_operands,
+                   // The first block is copied with any consumed keys.
+                   .consumed_below = range.first == 0 ? meta_.consumed_below : ""}});
     return {};
   }
 

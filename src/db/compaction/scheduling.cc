@@ -27,6 +27,15 @@ ColdInputs ColdInputsInBackground(const SchedulingFacts& facts, Depth depth) {
                                                                        : ColdInputs::kRead;
 }
 
+// The allowance for space is too large to spend on downloads.
+ColdInputs ColdInputsInCatchUp(const SchedulingFacts& facts, Depth depth, CatchUpGoal goal,
+                               const CatchUpFacts& run) {
+  if (run.may_download && goal == CatchUpGoal::kAnyWork) {
+    return ColdInputs::kRead;
+  }
+  return facts.has_cold_tables ? ColdInputs::kAvoided : ColdInputsInBackground(facts, depth);
+}
+
 }  // namespace
 
 PickRules BackgroundRules(const SchedulingFacts& facts, Depth depth) {
@@ -41,16 +50,16 @@ PickRules BackgroundRules(const SchedulingFacts& facts, Depth depth) {
 // settles. Optional jobs must not use up the allowance that a full level 0 needs. The program may
 // hold a mutex that its callbacks take, so no gain counts that needs a callback (I-C15).
 PickRules CatchUpRules(const SchedulingFacts& facts, Depth depth, CatchUpGoal goal,
-                       TableNumber inherited_below) {
+                       const CatchUpFacts& run) {
   return {.load = 0,
           .is_minimal = IsMinimal(facts),
           .may_reclaim = goal == CatchUpGoal::kSpace || !facts.is_level0_full,
-          .settles_below = MaySettle(facts) ? inherited_below : TableNumber{},
+          .settles_below = MaySettle(facts) ? run.inherited_below : TableNumber{},
           .must_free_space = goal == CatchUpGoal::kSpace,
           .may_filter = false,
           .may_fold_operands = !facts.has_merge_operators,
-          .cold_inputs =
-              facts.has_cold_tables ? ColdInputs::kAvoided : ColdInputsInBackground(facts, depth)};
+          .cold_inputs = ColdInputsInCatchUp(facts, depth, goal, run),
+          .combined_bytes_max = run.combined_bytes_max};
 }
 
 }  // namespace firn

@@ -38,8 +38,12 @@ PickRules BackgroundRules(const SchedulingFacts& facts, Depth depth);
 
 // Jobs that free space have an allowance of their own, so a catch-up asks for those first.
 enum class CatchUpGoal : std::uint8_t { kSpace, kAnyWork };
-// Earlier runs have written the files below `inherited_below`.
+struct CatchUpFacts {
+  TableNumber inherited_below{};  // Earlier runs have written the files with a smaller number.
+  std::uint64_t combined_bytes_max = 0;  // See PickRules.
+  bool may_download = false;
+};
 PickRules CatchUpRules(const SchedulingFacts& facts, Depth depth, CatchUpGoal goal,
-                       TableNumber inherited_below);
+                       const CatchUpFacts& run);
 
 }  // namespace firn

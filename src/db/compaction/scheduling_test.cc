@@ -47,8 +47,11 @@ std::string Run(const golden::Command& command) {
                               .aged_below = {5}};
   const Depth depth = has("deep") ? Depth::kDeep : Depth::kLevel0;
   const CatchUpGoal goal = has("for-space") ? CatchUpGoal::kSpace : CatchUpGoal::kAnyWork;
-  return Describe(command.name == "background" ? BackgroundRules(facts, depth)
-                                               : CatchUpRules(facts, depth, goal, {9}));
+  return Describe(
+      command.name == "background"
+          ? BackgroundRules(facts, depth)
+          : CatchUpRules(facts, depth, goal,
+                         {.inherited_below = {9}, .may_download = has("may-download")}));
 }
 
 TEST(Scheduling, MatchesGoldenFile) {

@@ -74,8 +74,6 @@ SequenceSharing::SequenceSharing(const CompactionPlan& plan, const Version& vers
   ceilings_.push_back({KeyspacePrefix(kChangesNumber), KeyspacePrefix(kChangesNumber + 1), {}});
   const KeyRange range = plan.range();
   const std::vector<TableNumber> inputs = plan.input_numbers();
-  const bool installs_parts =
-      plan.is_tiered ? plan.kind == PlanKind::kRewriteInParts : !plan.ReplacedInParts().empty();
   std::uint64_t scan_bytes = limits.may_scan ? kOperandScanBytesMax : 0;
   for (int level = 0; level < std::max(1, plan.target_level); ++level) {
     for (const auto& table : version.Overlapping(level, range)) {
@@ -84,8 +82,6 @@ SequenceSharing::SequenceSharing(const CompactionPlan& plan, const Version& vers
         const bool is_old = meta.properties.smallest_sequence <= limits.last_at_open;
         AddCeiling(meta,
                    meta.holds_operands || (is_old && !IsFreeOfOperands(*table, range, scan_bytes)));
-      } else if (installs_parts) {  // It stays above them (I-C5), but not its operands (I-C8).
-        AddCeiling(meta, false);
       }
     }
   }

@@ -71,12 +71,11 @@ TEST_F(SequenceSharingTest, StaysBelowReadersAndTheTablesAbove) {
   EXPECT_EQ(SharedInPlace(), "22 19 19 22 22");
 }
 
-TEST_F(SequenceSharingTest, StaysBelowInputsThatOutliveAPart) {
+TEST_F(SequenceSharingTest, IsNotLimitedByTheInputsOfAJobInSteps) {
   AddTable(1, {Put("b", 60), Put("c", 70)});
   CompactionPlan plan = PlanLevel(*versions_->version(), 1).value();
+  plan.has_steps = true;
   EXPECT_EQ(Shared(plan), "70 70 70 70 70");
-  plan.kind = PlanKind::kRewriteInParts;
-  EXPECT_EQ(Shared(plan), "70 59 59 70 70");
 }
 
 TEST_F(SequenceSharingTest, SharesNothingBelowOperands) {

@@ -38,9 +38,6 @@ constexpr std::uint64_t kValueBytesBetweenPauses = std::uint64_t{1} << 20;
 // Limits an output's overlap with the next level, in table sizes, to bound the cost of compacting
 // it later.
 constexpr std::uint64_t kGrandparentTablesMax = 10;
-// If outputs and inputs have similar sizes, their boundaries may rarely align. After this many
-// outputs, one is cut short to align them.
-constexpr std::size_t kOutputsBetweenParts = 3;
 // A keyspace gets tables of its own if it fills this fraction of one.
 constexpr std::uint64_t kKeyspaceTableShare = 16;
 // A tiered output below this fraction of a table spans several stacks.
@@ -48,7 +45,6 @@ constexpr std::uint64_t kStackedTableShare = 64;
 
 // A table's key range and size. Does not keep the file alive.
 struct Extent {
-  TableName name;
   KeyRange range;
   std::uint64_t bytes = 0;
 };
@@ -57,8 +53,7 @@ std::vector<Extent> ExtentsOf(TableSpan tables) {
   std::vector<Extent> extents;
   extents.reserve(tables.size());
   for (const auto& table : tables) {
-    extents.push_back(
-        {.name = table->meta().name, .range = {}, .bytes = table->meta().quick_bytes()});
+    extents.push_back({.range = {}, .bytes = table->meta().quick_bytes()});
     extents.back().range.Extend(table->meta());
   }
   return extents;
@@ -81,8 +76,6 @@ class ExtentCursor {
   bool NextBeginsBy(std::string_view key) const {
     return next_ < extents_.size() && extents_[next_].range.smallest <= key;
   }
-  std::span<const Extent> passed() const { return std::span(extents_).first(next_); }
-  std::span<const Extent> all() const { return extents_; }
 
  private:
   std::vector<Extent> extents_;
@@ -119,9 +112,8 @@ class DeeperTables {
   std::vector<ExtentCursor> levels_;
 };
 
-// Decides where to cut outputs: by size, and preferably at a table boundary. A boundary in the
-// level below aligns the inputs of later compactions; one in the target level lets a part be
-// installed.
+// Decides where to cut outputs: by size, and preferably at a table boundary in the level below,
+// which aligns the inputs of later compactions.
 class OutputCutter {
  public:
   OutputCutter(const CompactionPlan& plan, std::uint64_t table_bytes)
@@ -129,13 +121,11 @@ class OutputCutter {
         table_bytes_(table_bytes),
         aligned_bytes_min_(table_bytes / (plan.is_tiered ? kStackedTableShare : 2)) {}
 
-  // Whether to start a new output at the first entry of `key`. `input_ended`: an input of the
-  // target level ended with the previous key.
-  bool CutBefore(std::string_view key, std::uint64_t output_bytes, bool input_ended) {
+  // Whether to start a new output at the first entry of `key`.
+  bool CutBefore(std::string_view key, std::uint64_t output_bytes) {
     const std::optional<std::uint64_t> below = grandparents_.PassUntil(key);
     overlapped_ += below.value_or(0);
     const bool cut = output_bytes >= table_bytes_ ||
-                     (input_ended && output_bytes >= table_bytes_ / 2) ||
                      (below && output_bytes >= aligned_bytes_min_) ||
                      overlapped_ > kGrandparentTablesMax * table_bytes_;
     if (cut) {
@@ -187,11 +177,13 @@ class Merger final : public SliceMerge {
         lower_(slice.lower),
         upper_(slice.upper),
         target_level_(slice.plan.target_level),
-        installs_early_(slice.plan.is_tiered && slice.plan.kind == PlanKind::kRewriteInParts),
-        cuts_at_each_input_(slice.plan.is_short_of_space),
+        has_steps_(slice.plan.has_steps),
+        step_bytes_(setup_.steps.first_bytes),
+        step_ends_at_(has_steps_ ? std::min(step_bytes_, setup_.steps.total_bytes) : UINT64_MAX),
         expected_entries_(ExpectedEntries(slice.plan, setup_.output.options.table_bytes,
                                           setup_.filter_memory_bytes)),
-        replaced_(ExtentsOf(slice.plan.ReplacedInParts())),
+        freed_early_(ExtentsOf(has_steps_ && slice.plan.is_short_of_space ? slice.plan.targets()
+                                                                          : TableSpan())),
         sources_(SourcesOf(slice.plan, setup_.read_memory_bytes, {lower_, upper_})),
         tournament_(sources_.size(), EntryOrder{&sources_}),
         values_(std::move(values)),
@@ -208,27 +200,22 @@ class Merger final : public SliceMerge {
     setup_.version.reset();
   }
 
-  Result<CompactionOutcome> Run() override {
+  Result<Outcome> Run() override {
     Result<void> merged = MergeAll();
-    outcome_.edit.added.insert(outcome_.edit.added.end(), held_.added().begin(),
-                               held_.added().end());
+    CollectHeldOutputs();
     if (!merged) {
-      DeleteOutputs(outcome_.edit, setup_.output);
+      DeleteOutputs(outputs_, setup_.output);
       return std::move(merged).error();
     }
-    outcome_.result.bytes_read = bytes_read();
-    Replace(replaced_.all());
-    if (upper_ && !has_met_operand_ && !outcome_.edit.removed.empty()) {
-      // The bound is the last key and a zero byte.
-      FIRN_TRY(setup_.install(std::exchange(outcome_.edit, {}),
-                              std::string_view(*upper_).substr(0, upper_->size() - 1)));
-    }
-    return std::move(outcome_);
+    result_.bytes_read = bytes_read();
+    return Outcome{{std::move(outputs_), stopped_at_ ? stopped_at_ : upper_}, result_};
   }
 
  private:
   RunScan& current() { return sources_[tournament_.winner()]; }
-  bool has_entry() { return !sources_.empty() && current().valid(); }
+  bool has_entry() { return !sources_.empty() && current().valid() && !stopped_at_; }
+  // See StepLimits.
+  std::uint64_t merged_bytes() const { return entry_bytes_ + values_.bytes_read(); }
 
   std::uint64_t bytes_read() const {
     std::uint64_t bytes = values_.bytes_read();
@@ -241,10 +228,9 @@ class Merger final : public SliceMerge {
   Result<void> Pause() {
     values_read_at_pause_ = values_.bytes_read();
     const CompactionProgress before = reported_;
-    reported_ = {
-        .bytes_read = bytes_read(),
-        .bytes_written = std::max(before.bytes_written,  // That was an estimate.
-                                  outcome_.result.bytes_written + output_.written_bytes())};
+    reported_ = {.bytes_read = bytes_read(),
+                 .bytes_written = std::max(before.bytes_written,  // That was an estimate.
+                                           result_.bytes_written + output_.written_bytes())};
     return setup_.pause({.bytes_read = reported_.bytes_read - before.bytes_read,
                          .bytes_written = reported_.bytes_written - before.bytes_written});
   }
@@ -252,6 +238,7 @@ class Merger final : public SliceMerge {
   // Ends with the inputs, or at a pause at which `stops` is set and true.
   Result<void> MergeUntil(const std::function<bool()>& stops) {
     for (std::uint64_t count = 1; has_entry(); ++count) {
+      entry_bytes_ += current().entry().key.size() + current().entry().value.size();
       FIRN_TRY(Take(current().entry()));
       if (loan_.is_held()) [[unlikely]] {
         std::string().swap(value_);
@@ -259,6 +246,9 @@ class Merger final : public SliceMerge {
       }
       FIRN_TRY(current().Next());
       tournament_.Replay();
+      if (merged_bytes() >= step_ends_at_ && has_entry()) [[unlikely]] {
+        FIRN_TRY(EndStepAtNextKey());
+      }
       if (count % kEntriesBetweenPauses == 0 ||
           values_.bytes_read() >= values_read_at_pause_ + kValueBytesBetweenPauses) {
         FIRN_TRY(Pause());
@@ -293,18 +283,65 @@ class Merger final : public SliceMerge {
       FIRN_TRY(FinishMerge());
     }
     FIRN_TRY(FinishOutput());
+    return SyncOutputs();
+  }
+
+  Result<void> SyncOutputs() {
     FIRN_TRY(held_.Finish());
-    for (const VersionEdit::Added& added : held_.added()) {
-      outcome_.result.bytes_written += added.table.bytes();
-      outcome_.result.tables_written += added.table.name.is_blob_file() ? 0 : 1;
-    }
+    CollectHeldOutputs();
     return setup_.output.files.SyncDirectory(setup_.directory);
+  }
+
+  void CollectHeldOutputs() {
+    for (VersionEdit::Added& added : held_.TakeFinished()) {
+      result_.bytes_written += added.table.bytes();
+      result_.tables_written += added.table.name.is_blob_file() ? 0 : 1;
+      outputs_.added.push_back(std::move(added));
+    }
+  }
+
+  // Call before each entry once the step has reached its limit. The job may have written nothing
+  // since the last step, or be in the middle of an output.
+  Result<void> EndStepAtNextKey() {
+    const std::string_view key = current().entry().key;
+    if (!key_at_limit_ || key == *key_at_limit_) {
+      key_at_limit_ = key;
+      return {};
+    }
+    key_at_limit_ = key;
+    if (merge_helper_.has_pending()) {
+      FIRN_TRY(FinishMerge());
+    }
+    if (!held_.empty()) {
+      held_.Enter(key);
+    }
+    if (held_.MayBeInDamaged() || merged_bytes() < step_ends_at_) {  // FinishMerge may end a step.
+      return {};
+    }
+    if (merged_bytes() >= setup_.steps.total_bytes) {
+      stopped_at_ = key;
+      return {};
+    }
+    FIRN_TRY(FinishOutput());
+    return EndStep(key);
+  }
+
+  // Requires that all keys below `next_key` are in finished outputs, and no others are. That may
+  // not hold within the range of a damaged table, where newer versions of the key have been held.
+  Result<void> EndStep(std::string_view next_key) {
+    FIRN_TRY(SyncOutputs());
+    step_weight_ = 0;
+    key_at_limit_.reset();
+    const StepLimits& limits = setup_.steps;
+    step_bytes_ = step_bytes_ < limits.bytes_max / 2 ? 2 * step_bytes_ : limits.bytes_max;
+    const std::uint64_t left = limits.total_bytes - std::min(limits.total_bytes, merged_bytes());
+    step_ends_at_ = merged_bytes() + std::min(step_bytes_, left);
+    return setup_.install(std::exchange(outputs_, {}), std::string(next_key));
   }
 
   Result<void> Take(const Entry& merged) {
     if (merged.kind == Kind::kMerge) {
-      has_met_operand_ = true;
-      operand_key_.assign(merged.key);
+      operand_key_ = merged.key;
     }
     if (merge_helper_.has_pending() && merged.key != merge_helper_.key()) {
       FIRN_TRY(FinishMerge());
@@ -327,7 +364,7 @@ class Merger final : public SliceMerge {
     }
     const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
     if (!keep) {
-      ++outcome_.result.entries_dropped;
+      ++result_.entries_dropped;
       return {};
     }
     if (entry.kind == Kind::kMerge && !held_.MayBeInDamaged()) {
@@ -448,7 +485,7 @@ class Merger final : public SliceMerge {
       return entry;
     }
     is_expired = true;
-    const bool is_changed = (has_met_operand_ && entry.key == operand_key_) ||
+    const bool is_changed = entry.key == operand_key_ ||
                             (setup_.has_operand_above && setup_.has_operand_above(entry.key));
     return Entry{.key = entry.key,
                  .sequence = entry.sequence,
@@ -482,15 +519,15 @@ class Merger final : public SliceMerge {
     if (is_newest && entry.kind != Kind::kMerge) {
       entry.sequence = std::max(entry.sequence, setup_.sharing.SequenceFor(entry.key));
     }
-    if (output_.begun() && is_newest && (EndsBefore(entry.key) || passed_damage)) {
-      FIRN_TRY(FinishOutput());
-      FIRN_TRY(InstallPart());
+    if (output_.begun() && is_newest) {
+      const bool frees_input = freed_early_.PassUntil(entry.key).has_value();
+      if (EndsBefore(entry.key) || passed_damage || frees_input) {
+        FIRN_TRY(FinishOutputBefore(entry.key, frees_input));
+      }
     }
     if (!output_.begun()) {
       FIRN_TRY(output_.Begin(target_level_, expected_entries_, entry.key));
-      if (setup_.leaves_outputs_unsettled) {
-        output_.NoteIncomplete();
-      }
+      freed_early_.PassUntil(entry.key);
     }
     last_key_.assign(entry.key);
     return &output_;
@@ -501,13 +538,9 @@ class Merger final : public SliceMerge {
     if (target_level_ == 0) {
       return false;
     }
-    const bool input_ended = replaced_.PassUntil(key).has_value();
-    const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts ||
-                              (cuts_at_each_input_ && !has_met_operand_);
     left_out_.PassUntil(last_key_);
-    return cutter_.CutBefore(key, output_.bytes(), input_ended) || (input_ended && part_is_late) ||
-           left_out_.NextBeginsBy(key) || SeparatesKeyspaces(key) ||
-           output_.filter_memory_bytes() >= setup_.filter_memory_bytes;
+    return cutter_.CutBefore(key, output_.bytes()) || left_out_.NextBeginsBy(key) ||
+           SeparatesKeyspaces(key) || output_.filter_memory_bytes() >= setup_.filter_memory_bytes;
   }
 
   // Whether `key` begins a keyspace, and that or the output so far is large. A busy keyspace then
@@ -531,48 +564,35 @@ class Merger final : public SliceMerge {
     }
     FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output_.Finish());
     for (TableMeta& file : files) {
-      outcome_.result.bytes_written += file.bytes();
-      outcome_.edit.added.push_back({.level = target_level_, .table = std::move(file)});
+      result_.bytes_written += file.bytes();
+      outputs_.added.push_back({.level = target_level_, .table = std::move(file)});
     }
-    ++outcome_.result.tables_written;
+    ++result_.tables_written;
     return Pause();
   }
 
-  // After an output ends, replaces the target-level inputs that are fully consumed. Stops doing so
-  // after the first operand: the upper level still holds it, so a read would apply it twice, or
-  // miss the value that a later compaction folds it into.
-  Result<void> InstallPart() {
-    const std::uint64_t waiting = outcome_.result.bytes_written - installed_bytes_;
-    const bool is_due = replaced_.passed().size() > replaced_count_ ||
-                        (installs_early_ && waiting >= setup_.output.options.table_bytes / 2);
-    if (has_met_operand_ || !is_due || replaced_.NextBeginsBy(last_key_)) {
-      return {};
-    }
-    FIRN_TRY(setup_.output.files.SyncDirectory(setup_.directory));
-    Replace(replaced_.passed());
-    installed_bytes_ += waiting;
-    return setup_.install(std::exchange(outcome_.edit, {}), last_key_);
-  }
-
-  // `inputs` starts at the first input, so some may already be replaced.
-  void Replace(std::span<const Extent> inputs) {
-    for (const Extent& input : inputs.subspan(replaced_count_)) {
-      outcome_.edit.removed.push_back({.level = target_level_, .table = input.name});
-    }
-    outcome_.result.tables_merged += inputs.size() - replaced_count_;
-    replaced_count_ = inputs.size();
+  // Small outputs share a step, because each one costs several syncs.
+  Result<void> FinishOutputBefore(std::string_view key, bool frees_input) {
+    step_weight_ += output_.bytes();
+    FIRN_TRY(FinishOutput());
+    const bool is_due = frees_input || step_weight_ >= setup_.output.options.table_bytes / 2;
+    return has_steps_ && is_due && !held_.MayBeInDamaged() ? EndStep(key) : Result<void>();
   }
 
   CompactionSetup setup_;
   const std::string lower_;
   const std::optional<std::string> upper_;
   const int target_level_;
-  const bool installs_early_;
-  const bool cuts_at_each_input_;
+  const bool has_steps_;
+  std::uint64_t step_bytes_;
+  std::uint64_t step_ends_at_;  // In merged bytes.
+  std::uint64_t entry_bytes_ = 0;
+  std::uint64_t step_weight_ = 0;  // Of the outputs that the step has finished.
+  std::optional<std::string> key_at_limit_;
+  std::optional<std::string>
+      stopped_at_;  // The first key that is left, at StepLimits::total_bytes.
   const std::uint64_t expected_entries_;
-  ExtentCursor replaced_;
-  std::size_t replaced_count_ = 0;
-  std::uint64_t installed_bytes_ = 0;
+  ExtentCursor freed_early_;  // The inputs with which a step ends.
   std::vector<RunScan> sources_;
   LoserTree<EntryOrder> tournament_;
   SeparatedValues values_;
@@ -582,17 +602,17 @@ class Merger final : public SliceMerge {
   const SequenceNumber seen_by_all_;
   LargeValueMemory::Loan loan_;
   MergeHelper merge_helper_;
-  bool has_met_operand_ = false;
-  std::string operand_key_;  // Key of the last operand.
-  std::string expiry_;       // Encoded expiry of the last expiring entry.
-  std::string value_;        // Of the current entry, if it was loaded or the filter replaced it.
+  std::optional<std::string> operand_key_;  // Key of the last operand.
+  std::string expiry_;                      // Encoded expiry of the last expiring entry.
+  std::string value_;  // Of the current entry, if it was loaded or the filter replaced it.
   DeeperTables deeper_;
   ExtentCursor left_out_;
   OutputCutter cutter_;
   TableOutput output_;
   HeldOutputs held_;
   std::string last_key_;
-  CompactionOutcome outcome_;
+  VersionEdit outputs_;  // Of the current step.
+  CompactionResult result_;
 };
 
 }  // namespace

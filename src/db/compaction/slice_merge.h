@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "db/compaction/job.h"
+#include "db/compaction/job_steps.h"
 #include "db/compaction/separated_values.h"
 #include "db/compaction/slices.h"
 
@@ -21,9 +22,13 @@ class SliceMerge {
                                           SeparatedValues values);
   virtual ~SliceMerge() = default;
 
-  // The edit has the outputs that are not installed, and removes those of
-  // CompactionPlan::ReplacedInParts that are not. A failure deletes these outputs. Call once.
-  virtual Result<CompactionOutcome> Run() = 0;
+  struct Outcome {
+    Step last_step;
+    CompactionResult result;
+  };
+  // Passes the outputs of each earlier step to CompactionSetup::install. A failure deletes those of
+  // the current step. Call once.
+  virtual Result<Outcome> Run() = 0;
 };
 
 // Estimates the memory that a slice of the plan needs while it is merged.

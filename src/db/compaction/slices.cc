@@ -38,6 +38,9 @@ std::vector<Mark> MarksOf(const CompactionPlan& plan, std::size_t slices,
       }
     }
   }
+  // A narrowed table also has marks among its consumed keys.
+  std::erase_if(marks,
+                [range = plan.range()](const Mark& mark) { return mark.key < range.smallest; });
   std::ranges::sort(marks, {}, &Mark::key);
   return marks;
 }
@@ -101,9 +104,8 @@ std::vector<Slice> SlicesOf(CompactionPlan plan, std::size_t count_max, std::uin
   if (plan.inputs.back().level == plan.target_level) {
     targets = plan.inputs.back().tables;
   }
-  if (!targets.empty() && 2 * targets.size() < count) {
+  if (2 * targets.size() < count) {
     targets.clear();
-    plan.kind = PlanKind::kRewrite;
   }
   std::vector<std::shared_ptr<const Table>> opened;
   std::string lower;

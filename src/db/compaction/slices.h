@@ -26,9 +26,9 @@ struct Slice {
 };
 
 // Returns at most `count_max` slices in key order, of about equal size, and at least `bytes_min` on
-// average. They end where tables of the target level do, unless it has too few; then they are not
-// installed in parts. Reads the indexes of tables that are a sorted run by themselves. A plan that
-// meets damage, or makes a table of level 0, stays whole.
+// average. They end where tables of the target level do, unless it has too few. Reads the indexes
+// of tables that are a sorted run by themselves. A plan that meets damage, or makes a table of
+// level 0, stays whole.
 std::vector<Slice> SlicesOf(CompactionPlan plan, std::size_t count_max, std::uint64_t bytes_min);
 
 }  // namespace firn

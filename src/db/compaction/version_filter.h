@@ -52,7 +52,7 @@ class VersionFilter {
       return false;
     }
     if (same_key && entry.sequence == last_sequence_) {
-      return false;  // Duplicate entry (I-C5).
+      return false;  // Duplicate entry (I-V3).
     }
     last_sequence_ = entry.sequence;
     const std::size_t reader = OldestReaderOf(entry.sequence);

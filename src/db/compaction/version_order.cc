@@ -96,11 +96,12 @@ class RunReader {
         FIRN_TRY(Tolerate(std::move(table).error()));
         continue;
       }
-      scan_ = std::make_unique<Table::Scan>(*std::move(table), Table::Scan::Cached::kUse,
-                                            kReadBytes, Table::Scan::LargeValues::kDeferred);
+      std::string_view from = tables_[next_ - 1]->meta().consumed_below;
       if (check_->range != nullptr) {
-        scan_->Seek(check_->range->smallest);
+        from = std::max<std::string_view>(from, check_->range->smallest);
       }
+      scan_ = std::make_unique<Table::Scan>(*std::move(table), Table::Scan::Cached::kUse,
+                                            kReadBytes, Table::Scan::LargeValues::kDeferred, from);
     } while (!valid());
     return {};
   }
@@ -168,7 +169,7 @@ Result<void> CheckVersionOrder(const VersionOrderCheck& check) {
   merge.Rebuild();
 
   // Tracks the last version read of the current key, and the deepest newer one. A version in two
-  // runs (I-C5) counts in the upper run.
+  // runs (I-V3) counts in the upper run.
   std::string key;
   SequenceNumber sequence;
   std::size_t deepest = 0;

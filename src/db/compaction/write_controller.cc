@@ -47,8 +47,9 @@ WriteController::Job::Job(WriteController& controller, const CompactionPlan& pla
   for (const CompactionInput& input : plan.inputs) {
     if (input.level != plan.target_level) {
       for (const auto& table : input.tables) {
-        progress.above.bytes[static_cast<std::size_t>(input.level)] +=
-            static_cast<double>(table->meta().quick_bytes());
+        const auto bytes = static_cast<double>(table->meta().quick_bytes());
+        bytes_above_[table->meta().name.number] = bytes;
+        progress.above.bytes[static_cast<std::size_t>(input.level)] += bytes;
         progress.above.level0_tables += input.level == 0 ? 1 : 0;
       }
     }
@@ -72,11 +73,23 @@ void WriteController::Job::NoteRead(std::uint64_t bytes) {
   controller_.UpdateLimit();
 }
 
-void WriteController::Job::NoteInstalled(const VersionEdit& part) {
+void WriteController::Job::NoteInstalled(const VersionEdit& step) {
   MutexLock lock(controller_.mutex_);
-  for (const VersionEdit::Added& added : part.added) {
-    progress_->bytes_installed +=
-        added.table.name.is_blob_file() ? 0 : static_cast<double>(added.table.quick_bytes());
+  const auto count_removed = [this](int level, const TableName& table, double sign) {
+    if (const auto found = bytes_above_.find(table.number); found != bytes_above_.end()) {
+      progress_->removed.bytes[static_cast<std::size_t>(level)] += sign * found->second;
+      progress_->removed.level0_tables += level == 0 ? sign : 0;
+    }
+  };
+  for (const VersionEdit::Removed& removed : step.removed) {
+    count_removed(removed.level, removed.table, 1);
+  }
+  for (const VersionEdit::Added& added : step.added) {
+    if (added.table.is_narrowed()) {
+      count_removed(added.level, added.table.name, -1);
+    } else if (!added.table.name.is_blob_file()) {
+      progress_->bytes_installed += static_cast<double>(added.table.quick_bytes());
+    }
   }
   controller_.UpdateLimit();
 }
@@ -110,13 +123,15 @@ LevelSizes WriteController::CurrentSizes() const {
   LevelSizes sizes = sizes_;
   for (const Progress& job : jobs_) {
     const double done = std::min(1.0, job.bytes_read / job.input_bytes);
-    // The upper level keeps its tables until the end, so installed parts are in both levels.
+    // A narrowed table counts in full, so the keys of installed steps are in both levels.
     const double arrived = done - std::min(done, job.bytes_installed / job.input_bytes);
     for (std::size_t level = 0; level < job.target_level; ++level) {
-      sizes.bytes[level] -= std::min(sizes.bytes[level], done * job.above.bytes[level]);
+      const double gone = done * job.above.bytes[level] - job.removed.bytes[level];
+      sizes.bytes[level] -= std::clamp(gone, 0.0, sizes.bytes[level]);
       sizes.bytes[job.target_level] += arrived * job.above.bytes[level];
     }
-    sizes.level0_tables -= done * job.above.level0_tables;
+    sizes.level0_tables -=
+        std::max(0.0, done * job.above.level0_tables - job.removed.level0_tables);
   }
   return sizes;
 }

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <unordered_map>
 
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -66,7 +67,8 @@ class WriteController {
     std::chrono::nanoseconds CostOf(std::uint64_t bytes) const;
   };
   struct Progress {
-    LevelSizes above{};  // The inputs that move down.
+    LevelSizes above{};    // The inputs that move down.
+    LevelSizes removed{};  // Those of them that steps have removed.
     std::size_t target_level = 0;
     double input_bytes = 0;
     double bytes_read = 0;
@@ -111,12 +113,13 @@ class WriteController::Job {
   Job& operator=(const Job&) = delete;
 
   void NoteRead(std::uint64_t bytes);
-  // Call for each part that is installed before the job ends.
-  void NoteInstalled(const VersionEdit& part);
+  // Call for each step but the last.
+  void NoteInstalled(const VersionEdit& step);
 
  private:
   WriteController& controller_;
   std::list<Progress>::iterator progress_;
+  std::unordered_map<TableNumber, double> bytes_above_;  // Of each input that moves down.
 };
 
 }  // namespace firn

@@ -61,25 +61,27 @@ class RecordInserter {
 
 // Returns the edit that turns `version` into `tree`. Tables in both keep their cached blocks.
 VersionEdit EditTowards(const VersionEdit& tree, const Version& version) {
-  std::map<TableName, int> levels;
-  version.ForEachFile([&levels](int level, const TableMeta& table) { levels[table.name] = level; });
+  std::map<TableName, std::pair<int, const TableMeta*>> known;  // With their levels.
+  version.ForEachFile(
+      [&known](int level, const TableMeta& table) { known[table.name] = {level, &table}; });
   VersionEdit edit;
   for (const VersionEdit::Added& added : tree.added) {
-    const auto found = levels.find(added.table.name);
+    const auto found = known.find(added.table.name);
     const bool has_level = !added.table.name.is_blob_file() && !added.table.empty();
-    if (found != levels.end() && (found->second == added.level || !has_level)) {
-      levels.erase(found);
+    if (found != known.end() && (found->second.first == added.level || !has_level) &&
+        found->second.second->consumed_below == added.table.consumed_below) {
+      known.erase(found);
     } else {
       edit.added.push_back(added);
     }
   }
-  for (const auto& [name, level] : levels) {
-    edit.removed.push_back({.level = level, .table = name});
+  for (const auto& [name, place] : known) {
+    edit.removed.push_back({.level = place.first, .table = name});
   }
   edit.range_tombstones = tree.range_tombstones.Only(
       [](const RangeTombstone&) { return true; },
-      [known = version.newest_range_tombstone()](const RangeTombstone& range) {
-        return range.sequence > known;
+      [newest = version.newest_range_tombstone()](const RangeTombstone& range) {
+        return range.sequence > newest;
       });
   edit.readers = {kSequenceMax};  // Snapshots keep their own View.
   edit.applied_index = tree.applied_index;

@@ -31,10 +31,12 @@ Result<void> AddTable(const TableFile& file, const ScanBounds& bounds, RangeEsti
     return {};
   }
   double share = 1;
-  if (table.smallest_key() < bounds.lower ||
+  if (table.is_narrowed() || table.smallest_key() < bounds.lower ||
       (bounds.upper && table.largest_key() >= *bounds.upper)) {
     FIRN_TRY(file.OpenForReads());
-    share = ShareOf(bounds, [&file](std::string_view key) {
+    ScanBounds live = bounds;
+    live.lower = std::max(bounds.lower, table.consumed_below);
+    share = ShareOf(live, [&file](std::string_view key) {
       return file.opened() != nullptr ? file.opened()->ApproximateFractionBefore(key)
                                       : file.partitioned()->ApproximateFractionBefore(key);
     });

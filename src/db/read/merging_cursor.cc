@@ -298,7 +298,7 @@ void MergingCursor::LoadWinner() {
   current_ = &winner;
   const MergeSource* const runner_up = RunnerUp();
   if (run != nullptr && !RunnerUpIsEqual() && (last_winner_ == &winner || runner_up == nullptr)) {
-    run_left_ = RunLength(run->table_cursor(), runner_up);
+    run_left_ = RunLength(*run, runner_up);
   }
   last_winner_ = &winner;
 }
@@ -473,8 +473,10 @@ bool MergingCursor::IsBeyondBound(std::string_view key) const {
                                            : key < bounds_.lower;
 }
 
-// Counts the steps within the current block before the runner-up's key or the bound.
-std::uint32_t MergingCursor::RunLength(Table::Cursor& table, const MergeSource* runner_up) const {
+// Counts the steps within the current block before the runner-up's key, the bound or a consumed
+// key.
+std::uint32_t MergingCursor::RunLength(RunCursor& run, const MergeSource* runner_up) const {
+  Table::Cursor& table = run.table_cursor();
   if (direction_ == Direction::kForward) {
     std::uint32_t steps =
         runner_up != nullptr ? table.StepsBefore(runner_up->key()) : table.StepsForward();
@@ -482,10 +484,8 @@ std::uint32_t MergingCursor::RunLength(Table::Cursor& table, const MergeSource* 
   }
   std::uint32_t steps =
       runner_up != nullptr ? table.StepsAfter(runner_up->key()) : table.StepsBackward();
-  if (bounds_.lower.empty() || steps == 0) {
-    return steps;
-  }
-  return std::min(steps, table.StepsDownTo(bounds_.lower));
+  const auto lower = std::max<std::string_view>(bounds_.lower, run.consumed_below());
+  return lower.empty() || steps == 0 ? steps : std::min(steps, table.StepsDownTo(lower));
 }
 
 }  // namespace firn

@@ -162,7 +162,7 @@ class MergingCursor {
   const MergeSource* RunnerUp() const { return queue_.size() > 1 ? queue_[1].source : nullptr; }
   bool RunnerUpIsEqual() const { return queue_.front().equals_next; }
   bool IsBeyondBound(std::string_view key) const;
-  std::uint32_t RunLength(Table::Cursor& table, const MergeSource* runner_up) const;
+  std::uint32_t RunLength(RunCursor& run, const MergeSource* runner_up) const;
 
   const ScanBounds& bounds_;
   std::vector<MergeSource> sources_;  // Newest first.

@@ -18,6 +18,7 @@ bool RunCursor::EnterTable(std::size_t index) {
     return true;
   }
   table_ = index;
+  consumed_below_ = file().meta().consumed_below;
   cursor_.reset();
   if (Result<void> opened = file().OpenForReads(); !opened) {
     open_error_ = std::move(opened).error();
@@ -88,24 +89,28 @@ std::size_t RunCursor::TableFor(const SeekTarget& target) const {
 // The partition of the current table in which the seek starts.
 std::size_t RunCursor::PartitionFor(const SeekTarget& target) const {
   const PartitionedTable* table = file().partitioned();
-  if (table == nullptr || target.kind == SeekTarget::kFirst) {
+  if (table == nullptr) {
     return 0;
   }
+  const SeekTarget within = WithinTable(target);
   const std::size_t last = table->partition_count() - 1;
-  return target.has_key() ? std::min(table->LowerBound(target.key), last) : last;
+  if (within.has_key()) {
+    return std::min(table->LowerBound(within.key), last);
+  }
+  return within.kind == SeekTarget::kFirst ? 0 : last;
 }
 
 void RunCursor::PrefetchIndex(const SeekTarget& target) {
   is_seek_prepared_ = true;
   if (EnterTable(TableFor(target)) && EnterPartition(PartitionFor(target), OnMiss::kRequest)) {
-    cursor_->PrefetchIndex(target);
+    cursor_->PrefetchIndex(WithinTable(target));
   }
 }
 
 void RunCursor::AwaitPartition(const SeekTarget& target) {
   awaits_partition_ = false;
   if (EnterPartition(partition_)) {
-    cursor_->PrefetchIndex(target);
+    cursor_->PrefetchIndex(WithinTable(target));
   }
 }
 
@@ -117,9 +122,14 @@ bool RunCursor::FinishPreparing(const SeekTarget& target) {
   return EnterTable(TableFor(target)) && EnterPartition(PartitionFor(target));
 }
 
+void RunCursor::SeekForwardInPartition(const SeekTarget& target) {
+  const SeekTarget within = WithinTable(target);
+  within.has_key() ? cursor_->Seek(within.key) : cursor_->SeekToFirst();
+}
+
 void RunCursor::SeekToFirst() {
   if (FinishPreparing({SeekTarget::kFirst})) {
-    cursor_->SeekToFirst();
+    SeekForwardInPartition({SeekTarget::kFirst});
     SkipForward();
   }
 }
@@ -133,7 +143,7 @@ void RunCursor::SeekToLast() {
 
 void RunCursor::Seek(std::string_view key) {
   if (FinishPreparing({SeekTarget::kAtOrAfter, key})) {
-    cursor_->Seek(key);
+    SeekForwardInPartition({SeekTarget::kAtOrAfter, key});
     SkipForward();
   }
 }
@@ -149,16 +159,17 @@ void RunCursor::SeekForPrev(std::string_view key) {
 void RunCursor::SkipForward() {
   while (!cursor_->valid() && cursor_->status().has_value()) {
     const bool is_last = partition_ + 1 >= PartitionCount();
-    if ((is_last && !EnterTable(table_ + 1)) || !EnterPartition(is_last ? 0 : partition_ + 1)) {
+    if ((is_last && !EnterTable(table_ + 1)) ||
+        !EnterPartition(is_last ? PartitionFor({SeekTarget::kFirst}) : partition_ + 1)) {
       return;
     }
-    cursor_->SeekToFirst();
+    SeekForwardInPartition({SeekTarget::kFirst});
   }
 }
 
 void RunCursor::SkipBackward() {
-  while (!cursor_->valid() && cursor_->status().has_value()) {
-    const bool is_first = partition_ == 0;
+  while (cursor_->valid() ? IsAtConsumedKey() : cursor_->status().has_value()) {
+    const bool is_first = partition_ == 0 || cursor_->valid();
     if ((is_first && !EnterTable(table_ - 1)) ||
         !EnterPartition(is_first ? PartitionCount() - 1 : partition_ - 1)) {
       return;

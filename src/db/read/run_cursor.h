@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One reader's cursor over a sorted level or a single level-0 table. Opens tables lazily, so moving
-// may read from disk. Adds no overhead to Table::Cursor within a table. Not thread-safe.
+// may read from disk. Adds no overhead to Table::Cursor within a table, unless it moves backward in
+// a narrowed one. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -43,7 +44,7 @@ class RunCursor {
       AwaitPartition(target);
     }
     if (cursor_) {
-      cursor_->FindBlock(target);
+      cursor_->FindBlock(WithinTable(target));
     }
   }
   void PrefetchBlock() {
@@ -59,7 +60,7 @@ class RunCursor {
   }
   void Prev() {
     cursor_->Prev();
-    if (!cursor_->valid()) [[unlikely]] {
+    if (!cursor_->valid() || IsAtConsumedKey()) [[unlikely]] {
       SkipBackward();
     }
   }
@@ -82,11 +83,25 @@ class RunCursor {
   bool value_is_deferred() const { return cursor_->value_is_deferred(); }
   void LoadValue() { cursor_->LoadValue(); }
 
+  // See TableMeta. The table's cursor must not step below it. Requires valid().
+  std::string_view consumed_below() const { return consumed_below_; }
   // The cursor of the current table, for stepping inside a block. Requires valid().
   Table::Cursor& table_cursor() { return *cursor_; }
 
  private:
   const TableFile& file() const { return *run_->tables()[table_]; }
+  bool IsAtConsumedKey() const {
+    return !consumed_below_.empty() && cursor_->key() < consumed_below_;
+  }
+  // Moves the target of a forward seek past the consumed keys of the current table.
+  SeekTarget WithinTable(const SeekTarget& target) const {
+    const bool is_forward =
+        target.kind == SeekTarget::kFirst || target.kind == SeekTarget::kAtOrAfter;
+    return is_forward && target.key < consumed_below_
+               ? SeekTarget{SeekTarget::kAtOrAfter, consumed_below_}
+               : target;
+  }
+  void SeekForwardInPartition(const SeekTarget& target);
   bool EnterTable(std::size_t index);
   bool EnterPartition(std::size_t index, OnMiss on_miss = OnMiss::kWait);
   void OpenCursor(const Table& table);
@@ -100,8 +115,9 @@ class RunCursor {
 
   const SortedRun* run_;
   Setup setup_;
-  std::size_t table_ = 0;      // Index of the table that cursor_ is in.
-  std::size_t partition_ = 0;  // Partition index within that table.
+  std::size_t table_ = 0;            // Index of the table that cursor_ is in.
+  std::size_t partition_ = 0;        // Partition index within that table.
+  std::string_view consumed_below_;  // Of that table.
   bool is_seek_prepared_ = false;
   bool awaits_partition_ = false;  // partition_ is requested but not loaded.
   PartitionReference loaded_;      // Pins the current partition of a partitioned table.

@@ -391,12 +391,14 @@ class Repairer {
     }
     DamagedTable& table = **opened;
     std::uint64_t kept = 0;
+    std::uint64_t consumed = 0;
     while (table.valid()) {
       const Entry& entry = table.entry();
       if (entry.key >= meta.smallest_key() && entry.key <= meta.largest_key()) {
         ++kept;
         FIRN_TRY(KeepEntry(added, entry));
       }
+      consumed += entry.key < meta.consumed_below ? 1 : 0;
       FIRN_TRY(table.Next());
     }
     if (kept == 0) {
@@ -406,12 +408,17 @@ class Repairer {
     if (output_.begun()) {
       FIRN_TRY(FinishTable(added.level));
     }
+    std::vector<TableGap> gaps = table.gaps();
+    const std::size_t harmless = std::erase_if(gaps, [&meta](const TableGap& gap) {
+      return !gap.before.empty() && gap.before <= meta.consumed_below;
+    });
+    const std::uint64_t entries = meta.properties.entry_count;
     const std::uint64_t lost =
-        meta.properties.entry_count - std::min(kept, meta.properties.entry_count);
+        harmless > 0 && gaps.empty() ? 0 : entries - std::min(kept + consumed, entries);
     if (lost == 0 && !damage.empty()) {
       report_.notes.push_back(damage + "; no data is lost");
     }
-    ReportGaps(added, table.gaps(), lost);
+    ReportGaps(added, gaps, lost);
     return {};
   }
 

@@ -35,13 +35,10 @@ SpaceNeeds NeedsOf(const StoreContents& store, const EngineSetup& setup) {
       std::min(kLogBytesMax, DiskShares(setup.limits.local_bytes_max).wal_segment_bytes());
   std::uint64_t tables = 0;
   std::uint64_t largest = 0;
-  std::uint64_t largest_with_operands = 0;  // It moves down in steps, which each rewrite it.
   std::uint64_t manifest = store.version.range_tombstones().memory_bytes();
   store.version.ForEachFile([&](int, const TableMeta& table) {
     tables += table.bytes();
     largest = std::max(largest, table.bytes());
-    largest_with_operands =
-        std::max(largest_with_operands, table.holds_operands ? table.bytes() : 0);
     manifest += 128 + 16 * table.properties.blob_uses.size() + table.smallest_key().size() +
                 table.largest_key().size();
   });
@@ -52,7 +49,7 @@ SpaceNeeds NeedsOf(const StoreContents& store, const EngineSetup& setup) {
                std::min((tables + store.unflushed_bytes) / 8, log_bytes_max) +
                SpaceReserve::FlushBytes(store.unflushed_bytes, store.unflushed_entries),
       .compaction = std::max<std::uint64_t>(
-          largest + largest / 8 + largest_with_operands,
+          largest + largest / 8,
           std::min<std::uint64_t>(tables / 8, options.memtable_bytes + 2 * options.table_bytes))};
 }
 

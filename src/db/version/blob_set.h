@@ -24,7 +24,7 @@ namespace firn {
 struct BlobFile {
   BlobFileId id;
   std::shared_ptr<const TableFile> file;
-  // Uncompressed. May exceed the file's values while a compaction is partly installed (I-C5).
+  // Uncompressed. May exceed the file's values because a narrowed table counts in full.
   std::uint64_t referenced_bytes = 0;
 
   // Estimates the disk space of values of this uncompressed size, by the file's mean compression.

@@ -12,10 +12,11 @@ namespace firn {
 
 // Each level includes those before it. Levels are not stored.
 enum class FormatLevel : std::uint8_t {
-  kTables,       // Every release reads it.
-  kBlobFiles,    // Large values go to blob files. Read from 0.3.0 on.
-  kDenseTables,  // Dense pages and dictionaries. Read from 0.4.0 on.
-  kPackedPages,  // Read from 0.5.0 on.
+  kTables,          // Every release reads it.
+  kBlobFiles,       // Large values go to blob files. Read from 0.3.0 on.
+  kDenseTables,     // Dense pages and dictionaries. Read from 0.4.0 on.
+  kPackedPages,     // Read from 0.5.0 on.
+  kNarrowedTables,  // Compactions proceed in steps. Read from 0.6.0 on.
 };
 
 struct FormatRow {
@@ -29,6 +30,7 @@ inline constexpr std::array kFormats = {
     FormatRow{.level = FormatLevel::kBlobFiles, .cluster_level = 2},
     FormatRow{.level = FormatLevel::kDenseTables, .cluster_level = 6},
     FormatRow{.level = FormatLevel::kPackedPages, .cluster_level = 7},
+    FormatRow{.level = FormatLevel::kNarrowedTables, .cluster_level = 9},
 };
 inline constexpr FormatLevel kOldestFormat = kFormats.front().level;
 inline constexpr FormatLevel kNewestFormat = kFormats.back().level;

@@ -4,6 +4,7 @@
 // that would wait for the archive's store fails instead, and leaves no trace.
 #pragma once
 
+#include <functional>
 #include <utility>
 
 #include "firn/result.h"
@@ -13,6 +14,10 @@ namespace firn {
 class LocalReadScope {
  public:
   LocalReadScope() : outer_(std::exchange(Innermost(), this)) {}
+  // Has no effect for as long as `is_lifted` returns true.
+  explicit LocalReadScope(std::function<bool()> is_lifted) : LocalReadScope() {
+    is_lifted_ = std::move(is_lifted);
+  }
   ~LocalReadScope() { Innermost() = outer_; }
   LocalReadScope(const LocalReadScope&) = delete;
   LocalReadScope& operator=(const LocalReadScope&) = delete;
@@ -20,7 +25,10 @@ class LocalReadScope {
   // Whether a read has failed because it needed the store.
   bool has_given_up() const { return has_given_up_; }
 
-  static bool is_active() { return Innermost() != nullptr; }
+  static bool is_active() {
+    const LocalReadScope* const scope = Innermost();
+    return scope != nullptr && !(scope->is_lifted_ && scope->is_lifted_());
+  }
   // A TableTier calls this before it waits for the store.
   static Result<void> MayAskStore() {
     if (!is_active()) {
@@ -37,6 +45,7 @@ class LocalReadScope {
   }
 
   LocalReadScope* const outer_;
+  std::function<bool()> is_lifted_;
   mutable bool has_given_up_ = false;
 };
 

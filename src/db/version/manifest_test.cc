@@ -99,6 +99,19 @@ TEST(VersionEdit, NamesPackedPagesAsAFeatureSoThatEarlierReleasesRefuseThem) {
   EXPECT_FALSE(back.holds_operands);
 }
 
+TEST(VersionEdit, NarrowsATableOnlyWithinItsKeys) {
+  VersionEdit edit = EditFor(3);
+  TableMeta& table = edit.added.front().table;
+  table.properties.smallest_key = "b";
+  table.properties.largest_key = "d";
+  for (const std::string key : {"a", "b", "c", "d", "e"}) {
+    table.consumed_below = key;
+    const Result<VersionEdit> back = DecodeVersionEdit(Encode(edit));
+    ASSERT_EQ(back.has_value(), key == "c" || key == "d") << key;
+    EXPECT_TRUE(!back || back->added.at(0).table.smallest_key() == key);
+  }
+}
+
 TEST(VersionEdit, RejectsTruncationInsideField) {
   const std::string whole = Encode(EditFor(3));
   for (std::size_t length = 0; length < whole.size(); ++length) {
@@ -340,6 +353,23 @@ TEST(VersionSet, DropsTheEditsOfAFormatWithItsLastFile) {
     ASSERT_TRUE(crashes ? versions->StartManifest() : versions->Announce());
     EXPECT_EQ(EditsOf(*files, *versions).size(), 1u);
   }
+}
+
+TEST(VersionSet, DropsTheEditsOfNarrowedTablesAtACleanEnd) {
+  const auto files = Logged(1);
+  const auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+  ASSERT_TRUE(versions->StartManifest());
+  VersionEdit narrowed = EditFor(2);
+  narrowed.added[0].table.properties.smallest_key = "a";
+  narrowed.added[0].table.consumed_below = "b";
+  versions->NoteExisting(TableNumber{2});
+  ASSERT_TRUE(versions->Log(narrowed));
+  VersionEdit removal;
+  removal.removed.push_back({.level = 0, .table = Meta(2).name});
+  ASSERT_TRUE(versions->Log(removal));
+  EXPECT_GT(EditsOf(*files, *versions).size(), 2u);
+  ASSERT_TRUE(versions->NoteCleanEnd({}));
+  EXPECT_EQ(EditsOf(*files, *versions).size(), 1u);
 }
 
 // Open combines the edits, because there may be thousands of edits and of tables.

@@ -7,12 +7,30 @@
 
 namespace firn {
 
+namespace {
+
+TableMeta Narrowed(TableMeta meta, std::string consumed_below) {
+  meta.consumed_below = std::move(consumed_below);
+  return meta;
+}
+
+}  // namespace
+
+TableFile::TableFile(const std::shared_ptr<const TableFile>& table, std::string consumed_below)
+    : meta_(Narrowed(table->meta_, std::move(consumed_below))),
+      directory_(table->directory_),
+      original_(table->original_ != nullptr ? table->original_ : table),
+      state_(table->state_) {}
+
 TableFile::~TableFile() {
-  if (opened() != nullptr || partitioned() != nullptr) {
-    MutexLock lock(mutex_);
-    directory_->RemoveResident(table_.resident_bytes());
+  if (original_ != nullptr) {
+    return;
   }
-  if (removed_.load(std::memory_order_relaxed)) {
+  if (opened() != nullptr || partitioned() != nullptr) {
+    MutexLock lock(state_->mutex);
+    directory_->RemoveResident(state_->table.resident_bytes());
+  }
+  if (state_->is_removed.load(std::memory_order_relaxed)) {
     directory_->DeleteLater(meta_.name);
     directory_->damage().ForgetTable(meta_.name.number);
   }
@@ -45,18 +63,18 @@ Result<void> TableFile::CheckOpened(std::uint64_t creation,
 
 Result<std::shared_ptr<const Table>> TableFile::Open() const {
   {
-    MutexLock lock(mutex_);
-    if (table_.whole != nullptr) {
-      return table_.whole;
+    MutexLock lock(state_->mutex);
+    if (state_->table.whole != nullptr) {
+      return state_->table.whole;
     }
-    if (std::shared_ptr<const Table> table = lent_.lock()) {
+    if (std::shared_ptr<const Table> table = state_->lent.lock()) {
       return table;
     }
   }
   FIRN_TRY_ASSIGN(TableSections sections, ReadSections());
   std::shared_ptr<const Table> table = Table::Make(std::move(sections));
-  MutexLock lock(mutex_);
-  lent_ = table;
+  MutexLock lock(state_->mutex);
+  state_->lent = table;
   return table;
 }
 
@@ -93,13 +111,13 @@ Result<void> TableFile::Adopt(OpenTable table) const {
                : CheckOpened(table.partitioned->creation(), table.partitioned->properties()));
   const std::size_t bytes = table.resident_bytes();
   {
-    MutexLock lock(mutex_);
-    if (table_.whole != nullptr || table_.partitioned != nullptr) {
+    MutexLock lock(state_->mutex);
+    if (state_->table.whole != nullptr || state_->table.partitioned != nullptr) {
       return {};
     }
-    table_ = std::move(table);
-    opened_.store(table_.whole.get(), std::memory_order_release);
-    partitioned_.store(table_.partitioned.get(), std::memory_order_release);
+    state_->table = std::move(table);
+    state_->opened.store(state_->table.whole.get(), std::memory_order_release);
+    state_->partitioned.store(state_->table.partitioned.get(), std::memory_order_release);
   }
   directory_->AddResident(bytes);  // It may have to evict.
   return {};

@@ -2,7 +2,7 @@
 //
 // A live table: its manifest entry and, after the first read, the open table. Every Version that
 // lists it shares it. The file is deleted only after an edit has removed the table and the last
-// such Version is gone.
+// such Version is gone. A narrowed table is a new object with another entry, which shares the rest.
 //
 // If memory allows, a table is opened whole, with filter and index resident. Otherwise it loads
 // them in partitions through the cache (partitioned_table.h). The choice is fixed at open. That
@@ -13,6 +13,7 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/mutex.h"
@@ -33,9 +34,11 @@ class TableFile {
   // `separated_bytes`: the disk space of the values that the table references.
   TableFile(TableMeta meta, std::shared_ptr<TableDirectory> directory,
             std::uint64_t separated_bytes = 0)
-      : meta_(std::move(meta)),
-        directory_(std::move(directory)),
-        separated_bytes_(separated_bytes) {}
+      : meta_(std::move(meta)), directory_(std::move(directory)) {
+    own_.separated_bytes = separated_bytes;
+  }
+  // The same file as `table`, with another TableMeta::consumed_below.
+  TableFile(const std::shared_ptr<const TableFile>& table, std::string consumed_below);
   ~TableFile();
   TableFile(const TableFile&) = delete;
   TableFile& operator=(const TableFile&) = delete;
@@ -43,10 +46,10 @@ class TableFile {
   const TableMeta& meta() const { return meta_; }
   // The disk space of the table and, as an estimate, of the values that it references.
   std::uint64_t data_bytes() const {
-    return meta_.bytes() + separated_bytes_.load(std::memory_order_relaxed);
+    return meta_.bytes() + state_->separated_bytes.load(std::memory_order_relaxed);
   }
   // After a rewrite of a blob file, which may have changed how well it compresses.
-  void SetSeparatedBytes(std::uint64_t bytes) const { separated_bytes_ = bytes; }
+  void SetSeparatedBytes(std::uint64_t bytes) const { state_->separated_bytes = bytes; }
 
   // See TableDirectory. The first two do no I/O.
   TablePlace place() const {
@@ -59,10 +62,10 @@ class TableFile {
   void NoteDamage(const Error& error) const { directory_->NoteDamage(meta_.name, error); }
 
   // Returns null if the table is not open yet or is partitioned. Wait-free.
-  const Table* opened() const { return opened_.load(std::memory_order_acquire); }
+  const Table* opened() const { return state_->opened.load(std::memory_order_acquire); }
   // Like opened(), for a partitioned table.
   const PartitionedTable* partitioned() const {
-    return partitioned_.load(std::memory_order_acquire);
+    return state_->partitioned.load(std::memory_order_acquire);
   }
   // Makes opened() or partitioned() non-null for the life of this object. Blocks on disk I/O. Also
   // returns kCorruption if the file is intact but does not match the manifest.
@@ -81,37 +84,44 @@ class TableFile {
   Result<void> ReadBlobOrdinals(BlobFileId blob_file, std::vector<std::uint32_t>& ordinals) const {
     return directory_->ReadBlobOrdinals(meta_.name, blob_file, ordinals);
   }
-  // Returns the whole table for a full scan: the shared one if open, otherwise a private one.
+  // Returns the whole table for a full scan: the shared one if open, otherwise a private one. Like
+  // opened() and partitioned(), it includes any keys below meta().consumed_below.
   Result<std::shared_ptr<const Table>> Open() const;
 
   // An edit that removed the table is durable: delete the file after the last reader.
-  void MarkRemoved() const { removed_.store(true, std::memory_order_relaxed); }
+  void MarkRemoved() const { state_->is_removed.store(true, std::memory_order_relaxed); }
   // A damaged table is left alone by compaction; reads still try it.
-  void MarkDamaged() const { damaged_.store(true, std::memory_order_relaxed); }
-  bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
+  void MarkDamaged() const { state_->is_damaged.store(true, std::memory_order_relaxed); }
+  bool damaged() const { return state_->is_damaged.load(std::memory_order_relaxed); }
   // The mark says that a look at the file has shown no gain from `format`. It is not stored.
   void MarkSettled(FormatLevel format = kNewestFormat) const {
-    settled_format_.store(format, std::memory_order_relaxed);
+    state_->settled_format.store(format, std::memory_order_relaxed);
   }
   bool IsMarkedSettled(FormatLevel format) const {
-    return format <= settled_format_.load(std::memory_order_relaxed);
+    return format <= state_->settled_format.load(std::memory_order_relaxed);
   }
 
  private:
+  struct State {
+    std::atomic<const Table*> opened{nullptr};
+    std::atomic<const PartitionedTable*> partitioned{nullptr};
+    std::atomic<std::uint64_t> separated_bytes{0};
+    std::atomic<bool> is_removed{false};
+    std::atomic<bool> is_damaged{false};
+    std::atomic<FormatLevel> settled_format{kOldestFormat};
+    Mutex mutex;
+    OpenTable table FIRN_GUARDED_BY(mutex);
+    // The last result of Open, which the slices of a compaction share.
+    std::weak_ptr<const Table> lent FIRN_GUARDED_BY(mutex);
+  };
+
   Result<void> CheckOpened(std::uint64_t creation, const TableProperties& properties) const;
 
   const TableMeta meta_;
   const std::shared_ptr<TableDirectory> directory_;
-  mutable std::atomic<std::uint64_t> separated_bytes_;
-  mutable std::atomic<bool> removed_{false};
-  mutable std::atomic<bool> damaged_{false};
-  mutable std::atomic<FormatLevel> settled_format_{kOldestFormat};
-  mutable std::atomic<const Table*> opened_{nullptr};
-  mutable std::atomic<const PartitionedTable*> partitioned_{nullptr};
-  mutable Mutex mutex_;
-  mutable OpenTable table_ FIRN_GUARDED_BY(mutex_);
-  // The last result of Open, which the slices of a compaction share.
-  mutable std::weak_ptr<const Table> lent_ FIRN_GUARDED_BY(mutex_);
+  const std::shared_ptr<const TableFile> original_;  // Owns *state_, unless it is null.
+  State* const state_ = &own_;
+  State own_;
 };
 
 using TableList = std::vector<std::shared_ptr<const TableFile>>;

@@ -54,7 +54,7 @@ TableInfo InfoOf(const TableMeta& table) {
   return {.name = Describe(table.name),
           .size_bytes = table.bytes(),
           .entries = table.properties.entry_count,
-          .min_key = table.properties.smallest_key,
+          .min_key = std::string(table.smallest_key()),
           .max_key = table.properties.largest_key};
 }
 

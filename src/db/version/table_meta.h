@@ -52,6 +52,9 @@ struct TableMeta {
   // It settled while packed pages were allowed. This is no property of the file, because those must
   // match the manifest, from which release 0.4.0 drops the flag.
   bool has_tried_packing = false;
+  // If this is not empty, the table is narrowed: a compaction has consumed the keys below it. The
+  // file and its properties still have those entries, but nothing may read them (I-C5).
+  std::string consumed_below{};
 
   // Whether an overlapping range tombstone may hide any of its entries.
   bool MayBeHiddenBy(SequenceNumber range_tombstone) const {
@@ -64,6 +67,11 @@ struct TableMeta {
            : properties.dense != DenseProperties{} ? FormatLevel::kDenseTables
                                                    : kOldestFormat;
   }
+  // The format that its entry in a manifest needs.
+  FormatLevel format() const {
+    return is_narrowed() ? FormatLevel::kNarrowedTables : dense_format();
+  }
+  bool is_narrowed() const { return !consumed_below.empty(); }
   bool empty() const { return properties.entry_count == 0; }
   std::uint64_t bytes() const { return properties.file_bytes; }
   // The size that it would have without dense blocks. Levels and tables are limited by this, so
@@ -84,7 +92,10 @@ struct TableMeta {
     constexpr std::uint64_t kBytesPerBlock = 48;
     return properties.filter_bits / 8 + properties.block_count * kBytesPerBlock;
   }
-  std::string_view smallest_key() const { return properties.smallest_key; }
+  // In a narrowed table, this is only a lower bound.
+  std::string_view smallest_key() const {
+    return is_narrowed() ? consumed_below : properties.smallest_key;
+  }
   std::string_view largest_key() const { return properties.largest_key; }
 };
 

@@ -149,6 +149,7 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     return added.table.name.is_blob_file() && blobs_.Find(added.table.name.blob) != nullptr;
   });
   std::erase_if(edit.added, [](const auto& added) { return added.table.name.is_blob_file(); });
+  TableList narrowed;  // As they were before.
   for (VersionEdit::Added& added : edit.added) {
     TableList& list =
         added.table.empty() ? next->empty_ : lists[static_cast<std::size_t>(added.level)];
@@ -156,6 +157,9 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     if (table == nullptr) {
       const std::uint64_t separated_bytes = next->blobs_.StoredBytesOf(added.table);
       table = std::make_shared<TableFile>(std::move(added.table), directory, separated_bytes);
+    } else if (table->meta().consumed_below != added.table.consumed_below) {
+      narrowed.push_back(table);
+      table = std::make_shared<TableFile>(table, std::move(added.table.consumed_below));
     }
     list.push_back(std::move(table));
   }
@@ -174,6 +178,7 @@ Result<std::shared_ptr<const Version>> Version::Apply(
   }
   next->SumLevels(has_rewritten_blob_file);
   next->applied_ = std::move(applied);
+  taken.insert(taken.end(), narrowed.begin(), narrowed.end());
   next->InheritRangeTombstones(*this, edit, taken);
   FIRN_TRY(next->CheckNumbers());
   return std::shared_ptr<const Version>(std::move(next));
@@ -229,6 +234,12 @@ std::uint64_t Version::table_count() const {
     count += tables(level).size();
   }
   return count;
+}
+
+FormatLevel Version::format() const {
+  FormatLevel newest = kOldestFormat;
+  ForEachFile([&newest](int, const TableMeta& file) { newest = std::max(newest, file.format()); });
+  return newest;
 }
 
 TableList Version::AllFiles() const {
@@ -304,7 +315,7 @@ std::string Describe(const Version& version) {
     for (const auto& table : version.tables(level)) {
       const TableProperties& properties = table->meta().properties;
       text += " " + std::to_string(table->meta().name.number.value) + ":[" +
-              Printable(properties.smallest_key) + " .. " + Printable(properties.largest_key) +
+              Printable(table->meta().smallest_key()) + " .. " + Printable(properties.largest_key) +
               "]#" + std::to_string(properties.smallest_sequence.value) + "-" +
               std::to_string(properties.largest_sequence.value);
     }

@@ -31,6 +31,7 @@ enum class Field : std::uint8_t {
   kRemovedBlobFile = 14,
   kBlobUse = 15,
   kDense = 16,
+  kConsumedBelow = 17,
 };
 
 // TableMeta::has_tried_packing, among the flags with which the field kDense begins.
@@ -159,6 +160,19 @@ Result<void> DecodeDense(Decoder& in, VersionEdit& edit) {
   return {};
 }
 
+Result<void> DecodeConsumedBelow(Decoder& in, VersionEdit& edit) {
+  const std::string_view key = in.String();
+  if (edit.added.empty() || edit.added.back().table.name.is_blob_file()) {
+    return Malformed("consumed keys without a preceding table");
+  }
+  TableMeta& table = edit.added.back().table;
+  if (key <= table.smallest_key() || key > table.largest_key()) {
+    return Malformed("consumed keys end outside their table");
+  }
+  table.consumed_below = key;
+  return {};
+}
+
 Result<void> DecodeField(Decoder& in, VersionEdit& edit, MappedVector<RangeTombstone>& ranges) {
   const auto field = in.Little<std::uint8_t>();
   switch (static_cast<Field>(field)) {
@@ -180,6 +194,7 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, MappedVector<RangeTombs
     case Field::kRemovedBlobFile: return DecodeBlobFile(in, /*is_added=*/false, edit);
     case Field::kBlobUse: return DecodeBlobUse(in, edit);
     case Field::kDense: return DecodeDense(in, edit);
+    case Field::kConsumedBelow: return DecodeConsumedBelow(in, edit);
     case Field::kNextTable: edit.next_table = TableNumber{in.Varint()}; return {};
     case Field::kMinWal: edit.min_wal = WalNumber{in.Varint()}; return {};
     case Field::kLastSequence: {
@@ -267,6 +282,14 @@ void Raise(std::optional<Number>& to, const std::optional<Number>& number) {
 
 }  // namespace
 
+FormatLevel VersionEdit::format() const {
+  FormatLevel newest = kOldestFormat;
+  for (const Added& each : added) {
+    newest = std::max(newest, each.table.format());
+  }
+  return newest;
+}
+
 Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
   VersionEdit sum;
   std::unordered_map<TableNumber, std::size_t> live;
@@ -329,6 +352,10 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   for (const BlobUse& use : table.properties.blob_uses) {
     PutNumber(out, Field::kBlobUse, use.file.value);
     PutVarint(out, use.bytes);
+  }
+  if (table.is_narrowed()) {
+    PutField(out, Field::kConsumedBelow);
+    PutString(out, table.consumed_below);
   }
 }
 

@@ -34,7 +34,7 @@ struct VersionEdit {
   };
 
   std::vector<Removed> removed;
-  std::vector<Added> added;  // After the removals: a table moved down is in both lists.
+  std::vector<Added> added;  // After the removals: a moved or narrowed table is in both lists.
 
   // Newer than all earlier ones. Each is dropped automatically once it hides no table entry.
   RangeSet range_tombstones;
@@ -49,6 +49,9 @@ struct VersionEdit {
   std::optional<std::chrono::seconds> change_retention;
   std::optional<std::uint64_t> applied_index;  // Index in the log that replaces the WAL.
   std::optional<std::string> replica_state;    // Opaque to the engine; stored with applied_index.
+
+  // The newest format that any added file needs.
+  FormatLevel format() const;
 };
 
 std::string Encode(const VersionEdit& edit);

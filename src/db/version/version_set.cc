@@ -16,21 +16,6 @@ namespace {
 // can be inspected.
 constexpr std::uint64_t kHistoryBytesMax = std::uint64_t{256} << 10;
 
-FormatLevel DenseFormatOf(const VersionEdit& edit) {
-  FormatLevel format = kOldestFormat;
-  for (const VersionEdit::Added& added : edit.added) {
-    format = std::max(format, added.table.dense_format());
-  }
-  return format;
-}
-
-FormatLevel DenseFormatOf(const Version& version) {
-  FormatLevel format = kOldestFormat;
-  version.ForEachFile(
-      [&format](int, const TableMeta& file) { format = std::max(format, file.dense_format()); });
-  return format;
-}
-
 }  // namespace
 
 VersionSet::VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
@@ -54,7 +39,7 @@ Result<std::unique_ptr<VersionSet>> VersionSet::Recover(std::shared_ptr<FileSyst
   if (content.valid_bytes <= kHistoryBytesMax) {
     for (const VersionEdit& edit : content.edits) {
       versions->history_.push_back(Encode(edit));
-      versions->logged_format_ = std::max(versions->logged_format_, DenseFormatOf(edit));
+      versions->logged_format_ = std::max(versions->logged_format_, edit.format());
     }
   }
   Result<VersionEdit> everything = Combine(std::move(content.edits));
@@ -127,7 +112,7 @@ Result<void> VersionSet::StartManifest() {
     return named;
   }
   manifest_is_torn_ = false;
-  logged_format_ = DenseFormatOf(*state_.version);
+  logged_format_ = state_.version->format();
   if (old == nullptr) {
     return WriteSuper();
   }
@@ -170,7 +155,7 @@ Result<void> VersionSet::Append(const VersionEdit& edit) {
     manifest_is_torn_ = true;
     return appended;
   }
-  logged_format_ = std::max(logged_format_, DenseFormatOf(edit));
+  logged_format_ = std::max(logged_format_, edit.format());
   state_ = std::move(next);
   return {};
 }
@@ -178,7 +163,7 @@ Result<void> VersionSet::Append(const VersionEdit& edit) {
 // An earlier release refuses a manifest with an edit in a newer format, even if no file of that
 // format is left. So rollback needs a manifest without those edits.
 bool VersionSet::HasOutlivedItsFormat() const {
-  return logged_format_ > kOldestFormat && logged_format_ > DenseFormatOf(*state_.version);
+  return logged_format_ > kOldestFormat && logged_format_ > state_.version->format();
 }
 
 // The edits are committed, because recovery applies every complete edit. SUPER only adds a minimum
@@ -189,15 +174,16 @@ Result<void> VersionSet::Announce() {
       !written && written.error().code != ErrorCode::kNoSpace) {
     return written;
   }
-  if (manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes()) ||
-      HasOutlivedItsFormat()) {
-    // Keep using the old manifest until there is space for a new one.
-    if (Result<void> rolled = StartManifest();
-        !rolled && rolled.error().code != ErrorCode::kNoSpace) {
-      return rolled;
-    }
-  }
-  return {};
+  // Narrowed tables come and go with each large compaction, so only a close removes their traces.
+  const bool is_due =
+      manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes()) ||
+      (logged_format_ < FormatLevel::kNarrowedTables && HasOutlivedItsFormat());
+  return is_due ? RollOverIfSpaceAllows() : Result<void>();
+}
+
+Result<void> VersionSet::RollOverIfSpaceAllows() {
+  Result<void> rolled = StartManifest();
+  return !rolled && rolled.error().code != ErrorCode::kNoSpace ? rolled : Result<void>();
 }
 
 ManifestPosition VersionSet::durable_position() const {
@@ -248,6 +234,9 @@ Result<void> VersionSet::ApplyInMemory(VersionEdit edit) {
 
 Result<void> VersionSet::NoteCleanEnd(const CleanEnd& end) {
   FIRN_CHECK(manifest_ != nullptr);
+  if (HasOutlivedItsFormat()) {
+    FIRN_TRY(RollOverIfSpaceAllows());
+  }
   Result<void> written = WriteSuper(end);
   return !written && written.error().code != ErrorCode::kNoSpace ? written : Result<void>();
 }

@@ -105,6 +105,7 @@ class VersionSet {
   Result<void> ApplyInMemory(VersionEdit edit);
   Result<void> WriteSuper(const std::optional<CleanEnd>& clean_end = std::nullopt);
   bool HasOutlivedItsFormat() const;
+  Result<void> RollOverIfSpaceAllows();
   // Returns nullopt while a slot may be torn.
   std::optional<std::uint64_t> SettledSuperWrites() const;
   // Returns the encoded initial edits of a new manifest.

@@ -89,7 +89,7 @@ class NewerVersions {
     context.SetUncounted();
     const Found found = table.Find(lookup, context).value_or(std::nullopt);
     cost_ += found ? kBlockReadCost : 0;
-    // A compaction installs outputs before it drops the inputs from which it has copied them.
+    // A narrowed table still has the entries that a compaction has copied from it.
     return Hides(found, sample) || (found && found->sequence == sample.sequence);
   }
 

@@ -99,5 +99,41 @@ TEST_F(ColdLevel0, IsRetriedOnceBriefRunsHaveAddedAQuarter) {
   EXPECT_LT(tables(), found / 2);
 }
 
+TEST_F(ColdLevel0, StaysBoundedAlthoughOnlyClosesCompactIt) {
+  machine_.Run(5s);
+  for (int run = 0; run < 60; ++run) {
+    Overwrite(kKeys / 20);
+    Reopen();
+    std::uint64_t bytes = 0;
+    for (const LevelInfo& level : machine_.database.Levels()) {
+      bytes += level.total_bytes;
+    }
+    ASSERT_LE(bytes, 3 * kKeys * kValueBytes) << run;
+  }
+}
+
+TEST_F(ColdLevel0, CloseStopsDownloadingAfterItsTimeoutOrAFailure) {
+  LeaveACompactionToTheNextRun();
+  LeaveACompactionToTheNextRun();  // Level 0 is full.
+  for (const bool fails : {false, true}) {
+    Overwrite(1);
+    int downloads = 0;
+    const ArchiveTime start = machine_.Now();
+    machine_.store->SetHook([&](StoreRequest request, std::string_view name) {
+      if (request != StoreRequest::kGet || !name.starts_with(kTablesPrefix)) {
+        return StoreFault::kNone;
+      }
+      ++downloads;
+      machine_.scheduler->Advance(fails ? 0s : 10s);
+      return fails ? StoreFault::kFail : StoreFault::kNone;
+    });
+    ASSERT_ARCHIVE_OK(machine_.Close());
+    machine_.store->SetHook(nullptr);
+    EXPECT_GT(downloads, 0);
+    EXPECT_LE(machine_.Now() - start, 60s) << downloads;
+    machine_.Open().value();
+  }
+}
+
 }  // namespace
 }  // namespace firn::cold_level0_test

@@ -42,7 +42,12 @@ DiskUse DiskUseOf(const TestArchive& machine) {
   return use;
 }
 
-enum class Writes : std::uint8_t { kOverwrites, kInserts, kInsertsIntoOneRange };
+enum class Writes : std::uint8_t {
+  kOverwrites,
+  kInserts,
+  kInsertsIntoOneRange,
+  kInsertsAndACounter
+};
 
 struct Load {
   const char* name;
@@ -66,6 +71,9 @@ TEST_P(LocalLimit, HoldsForTheWholeDirectoryAtDefaultOptions) {
   machine.database = DatabaseOf(
       OpenArchivedEngine(environment, kTestDirectory, {}, machine.CurrentSetup()).value());
   ASSERT_ARCHIVE_OK(machine.database.SetOptions({.memtable_bytes = 32 << 20}));
+  if (load.writes == Writes::kInsertsAndACounter) {  // One compaction takes all the data.
+    ASSERT_ARCHIVE_OK(machine.database.SetOptions({.auto_compaction = false}));
+  }
   bool has_grown = false;
   machine.files->SetHook([&](const Operation& operation) {
     has_grown |= operation.kind == OperationKind::kAllocate ||
@@ -83,11 +91,14 @@ TEST_P(LocalLimit, HoldsForTheWholeDirectoryAtDefaultOptions) {
   for (std::uint64_t i = 0; i < 2 * keys; ++i) {
     std::string key = KeyOf(i < keys ? i : random.Below(keys));
     if (i >= keys && load.writes != Writes::kOverwrites) {
-      key = (load.writes == Writes::kInserts ? key : KeyOf(keys / 2)) +
+      key = (load.writes == Writes::kInsertsIntoOneRange ? KeyOf(keys / 2) : key) +
             std::to_string(random.Below(UINT32_MAX));
     }
     ASSERT_ARCHIVE_OK(machine.database.Put(
         key, std::string_view(noise).substr(random.Below(1'000'000), load.value_bytes)));
+    if (load.writes == Writes::kInsertsAndACounter && i % 200 == 0) {
+      ASSERT_ARCHIVE_OK(machine.database.Add("count", 1));
+    }
     if (i % 2000 == 0) {
       machine.Run(250ms);
     }
@@ -113,6 +124,7 @@ INSTANTIATE_TEST_SUITE_P(Small, LocalLimit,
 INSTANTIATE_TEST_SUITE_P(Large, LocalLimit,
                          testing::Values(Load{"Overwrites", 20, Writes::kOverwrites},
                                          Load{"Inserts", 4, Writes::kInserts},
+                                         Load{"Counter", 4, Writes::kInsertsAndACounter},
                                          Load{"OneRange", 4, Writes::kInsertsIntoOneRange},
                                          Load{"Blobs", 4, Writes::kOverwrites, 8000}),
                          testing::PrintToStringParamName());

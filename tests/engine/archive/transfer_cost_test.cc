@@ -231,7 +231,7 @@ TEST(TieredCompaction, ADatabaseThatOnlyReadsTransfersNoTables) {
   EXPECT_EQ(writer.meter->uploaded() + writer.meter->downloaded(), before);
 }
 
-// No part of their compaction can be installed, and leave the disk, before all of them are written.
+// Their compaction must take steps within that table, so that its outputs can leave the disk.
 TEST(TieredCompaction, InsertsIntoOneTablesRangeFitASmallDisk) {
   Overwriter writer({"", 300, true, 64, 1000, 300});
   Random random(3);
