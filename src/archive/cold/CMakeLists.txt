@@ -2,5 +2,5 @@
 # Tables that the disk may lack, and that are then read from the archive.
 firn_part(archive_cold
   SOURCES archived_tables.cc chunk_cache.cc cold_file.cc metered_directory.cc pinned_blocks.cc
-    placed_table.cc read_ahead.cc table_object.cc
+    placed_table.cc read_ahead.cc read_streams.cc table_object.cc
   USES archive_format archive_setup db version sstable wal format env base)

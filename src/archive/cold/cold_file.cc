@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -12,11 +13,21 @@
 namespace firn {
 namespace {
 
-// Shorter streams may be chance, or one large value.
-constexpr std::uint64_t kStreamBytesMin = 32 << 10;
 constexpr std::uint64_t kRequestBytesMax = 1 << 20;
 // Streams of larger reads are compactions and copies, which would flush the cache.
 constexpr std::uint64_t kCachedStreamReadMax = 64 << 10;
+
+// How far to read ahead of a stream, if memory allows. Returns 0 for a short stream, which may be
+// chance or one large value. Most reverse scans fetch only the latest few rows, so the window of a
+// backward stream opens later. That costs a long scan about ten more requests for each file.
+std::uint64_t WantedWindowBytes(const ReadStreams::Position& position) {
+  constexpr std::uint64_t kStreamBytesMin = 32 << 10;
+  constexpr std::uint64_t kBackwardDelayBytes = 224 << 10;
+  const std::uint64_t delay =
+      position.direction == ReadDirection::kBackward ? kBackwardDelayBytes : 0;
+  return position.streamed_bytes < delay + kStreamBytesMin ? 0
+                                                           : 4 * (position.streamed_bytes - delay);
+}
 
 std::string TailChecksum(const ArchivedFile& file, std::string_view tail) {
   std::string out;
@@ -189,42 +200,22 @@ Result<std::size_t> ColdFile::Read(std::uint64_t offset, std::span<char> out) co
   return out.size();
 }
 
-std::uint64_t ColdFile::FollowStream(std::uint64_t begin, std::uint64_t end) const {
-  const std::uint64_t slack = context_.cache.chunk_bytes();  // A scan skips cached blocks.
-  Stream stream;
-  {
-    MutexLock lock(mutex_);
-    auto* found = std::ranges::find_if(streams_, [&](const Stream& it) {
-      return it.end > 0 && it.end <= begin + slack && it.begin <= begin && it.end < end &&
-             begin <= std::max(it.end, it.requested_to);
-    });
-    if (found == streams_.end()) {
-      *--found = {.begin = begin};
-    }
-    stream = *found;
-    found->end = end;
-    std::rotate(streams_.begin(), found, found + 1);
-  }
-  const std::uint64_t before = begin - stream.begin;
-  if (before < kStreamBytesMin) {
-    return 0;
-  }
-  const std::uint64_t window = std::min(4 * before, context_.read_ahead.WindowBytes());
-  if (stream.requested_to < end + window / 2) {
-    Request(std::max(begin, stream.requested_to), end + window);
-    MutexLock lock(mutex_);
-    for (Stream& it : streams_) {
-      it.requested_to = it.begin == stream.begin ? end + window : it.requested_to;
-    }
-  }
-  return before;
+ReadStreams::Position ColdFile::FollowStream(FileRange read) const {
+  const ReadStreams::Step step = streams_.Follow(read, [this](const ReadStreams::Position& at) {
+    const std::uint64_t wanted = WantedWindowBytes(at);
+    return wanted > 0 ? std::min(wanted, context_.read_ahead.WindowBytes()) : 0;
+  });
+  Request(step.ahead, step.position.direction);
+  return step.position;
 }
 
-// Starts downloads for the chunks of the range that are neither cached nor requested.
-void ColdFile::Request(std::uint64_t begin, std::uint64_t end) const {
+// Starts downloads for the chunks of the range that are neither cached nor requested, in the order
+// in which they will be read.
+void ColdFile::Request(FileRange range, ReadDirection direction) const {
   const std::uint64_t chunk = context_.cache.chunk_bytes();
-  end = std::min(end, tail_offset());
-  for (std::uint64_t at = begin / chunk * chunk; begin < end && at < end;) {
+  const std::uint64_t end = std::min(range.end, tail_offset());
+  std::vector<FileRange> missing;
+  for (std::uint64_t at = range.begin / chunk * chunk; range.begin < end && at < end;) {
     if (const auto requested_to = context_.read_ahead.EndOfRangeAt(id_, at)) {
       at = *requested_to;
       continue;
@@ -235,15 +226,22 @@ void ColdFile::Request(std::uint64_t begin, std::uint64_t end) const {
       to = std::min(to + chunk, tail_offset());
     }
     if (to > at) {
-      context_.read_ahead.Start({id_, at, to},
-                                [object = object_, at, to] { return object->Get({at, to}); });
+      missing.push_back({at, to});
     }
     at = std::max(to, at + chunk);
+  }
+  if (direction == ReadDirection::kBackward) {
+    std::ranges::reverse(missing);
+  }
+  for (const FileRange part : missing) {
+    context_.read_ahead.Start({id_, part.begin, part.end},
+                              [object = object_, part] { return object->Get(part); });
   }
 }
 
 void ColdFile::WillRead(std::uint64_t offset, std::uint64_t length) const {
-  Request(offset, offset + std::min(length, context_.read_ahead.WindowBytes()));
+  Request({offset, offset + std::min(length, context_.read_ahead.WindowBytes())},
+          ReadDirection::kForward);
 }
 
 bool ColdFile::TryRead(std::uint64_t offset, std::span<char> out) const {
@@ -266,14 +264,16 @@ Result<void> ColdFile::ReadBody(std::uint64_t offset, std::span<char> out) const
   ChunkCache& cache = context_.cache;
   const std::uint64_t chunk = cache.chunk_bytes();
   const std::uint64_t end = offset + out.size();
-  const bool fills_cache = FollowStream(offset, end) == 0 || out.size() <= kCachedStreamReadMax;
+  const ReadStreams::Position position = FollowStream({offset, end});
+  const bool fills_cache = WantedWindowBytes(position) == 0 || out.size() <= kCachedStreamReadMax;
   ReadAhead::Ready ready;
   for (std::uint64_t at = offset; at < end; at += chunk - at % chunk) {
     const CachedChunkKey key{id_, at / chunk};
     const std::span<char> part = out.subspan(at - offset, std::min(chunk - at % chunk, end - at));
     if (ready.bytes == nullptr || at >= ready.begin + ready.bytes->size()) {
-      if (auto ahead = LocalReadScope::is_active() ? std::nullopt
-                                                   : context_.read_ahead.Await({id_, at, end})) {
+      if (auto ahead = LocalReadScope::is_active()
+                           ? std::nullopt
+                           : context_.read_ahead.Await({id_, at, end}, position.direction)) {
         ready = *std::move(ahead);
       } else if (cache.Read(key, at % chunk, part)) {
         continue;

@@ -2,10 +2,9 @@
 //
 // A table that is only in the store. Its tail, with filter and index, is kept in a local file, so a
 // lookup makes at most one request. The rest is read in chunks through the cache, and ahead of a
-// scan. Every failure of the store is kUnavailable. Thread-safe.
+// scan in either direction. Every failure of the store is kUnavailable. Thread-safe.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -18,6 +17,7 @@
 #include "archive/cold/chunk_cache.h"
 #include "archive/cold/pinned_blocks.h"
 #include "archive/cold/read_ahead.h"
+#include "archive/cold/read_streams.h"
 #include "archive/cold/table_object.h"
 #include "archive/format/archived_file.h"
 #include "base/mutex.h"
@@ -62,13 +62,6 @@ class ColdFile final : public ReadableFile {
   void Forget(FileRange range) const FIRN_EXCLUDES(tail_mutex_);
 
  private:
-  // A series of reads, each of which starts where the previous one ended.
-  struct Stream {
-    std::uint64_t begin = 0;
-    std::uint64_t end = 0;
-    std::uint64_t requested_to = 0;
-  };
-
   std::uint64_t tail_offset() const { return file_.bytes - file_.tail_bytes; }
   std::string TailName() const { return std::string(kTailFilePrefix) + file_.name; }
   std::string TailPath() const { return JoinPath(context_.cache_directory, TailName()); }
@@ -83,9 +76,9 @@ class ColdFile final : public ReadableFile {
                          const std::function<Result<std::string>(FileRange)>& read) const
       FIRN_EXCLUDES(tail_mutex_);
   Result<void> ReadBody(std::uint64_t offset, std::span<char> out) const;
-  // Returns how far the read extends a stream.
-  std::uint64_t FollowStream(std::uint64_t begin, std::uint64_t end) const FIRN_EXCLUDES(mutex_);
-  void Request(std::uint64_t begin, std::uint64_t end) const;
+  // Reads ahead if the read continues a long stream.
+  ReadStreams::Position FollowStream(FileRange read) const;
+  void Request(FileRange range, ReadDirection direction) const;
 
   ColdContext& context_;
   const std::shared_ptr<TableObject> object_;
@@ -99,8 +92,7 @@ class ColdFile final : public ReadableFile {
   // Empty until the file has been looked for, and null if there is no usable one.
   mutable std::optional<PinnedBlocks::Reference> pinned_ FIRN_GUARDED_BY(tail_mutex_);
   mutable bool is_deleted_ FIRN_GUARDED_BY(tail_mutex_) = false;
-  mutable Mutex mutex_;
-  mutable std::array<Stream, 4> streams_ FIRN_GUARDED_BY(mutex_){};  // Most recent first.
+  mutable ReadStreams streams_{{.overlap_bytes = context_.cache.chunk_bytes()}};
 };
 
 }  // namespace firn

@@ -97,7 +97,7 @@ std::optional<std::uint64_t> ReadAhead::EndOfRangeAt(std::uint64_t file,
   return found == fetches_.end() ? std::nullopt : std::optional((*found)->range.end);
 }
 
-std::optional<ReadAhead::Ready> ReadAhead::Await(const Range& read) {
+std::optional<ReadAhead::Ready> ReadAhead::Await(const Range& read, ReadDirection direction) {
   std::shared_ptr<Fetch> fetch;
   {
     MutexLock lock(mutex_);
@@ -113,7 +113,9 @@ std::optional<ReadAhead::Ready> ReadAhead::Await(const Range& read) {
     const RemoteWait waiting;
     changed_.Wait(mutex_);  // Another thread is running it.
   }
-  if (fetch->bytes == nullptr || read.end >= fetch->range.end) {
+  const bool is_consumed = direction == ReadDirection::kForward ? read.end >= fetch->range.end
+                                                                : read.begin <= fetch->range.begin;
+  if (fetch->bytes == nullptr || is_consumed) {
     if (const auto found = std::ranges::find(fetches_, fetch); found != fetches_.end()) {
       Forget(found);
     }

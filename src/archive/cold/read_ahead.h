@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "archive/cold/read_streams.h"
 #include "base/mutex.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
@@ -41,9 +42,9 @@ class ReadAhead {
   // Returns the end of the range that has `offset`, if there is one.
   std::optional<std::uint64_t> EndOfRangeAt(std::uint64_t file, std::uint64_t offset) const
       FIRN_EXCLUDES(mutex_);
-  // Waits for the range that has the start of `read`, and forgets it if `read` reaches its end.
-  // Returns nullopt if there is none, or if its download has failed.
-  std::optional<Ready> Await(const Range& read) FIRN_EXCLUDES(mutex_);
+  // Waits for the range that has the start of `read`, and forgets it if `read` reaches its last
+  // byte in `direction`. Returns nullopt if there is none, or if its download has failed.
+  std::optional<Ready> Await(const Range& read, ReadDirection direction) FIRN_EXCLUDES(mutex_);
   // How far one scan should read ahead, so that all scans fit into the budget.
   std::uint64_t WindowBytes() const FIRN_EXCLUDES(mutex_);
 
