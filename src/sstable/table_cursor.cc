@@ -441,9 +441,11 @@ Result<void> Table::Cursor::ReadAhead(std::uint32_t number, Move move) {
   }
   FIRN_TRY(window_.Fill(table_->reader_, begin, end));
   if (readahead_bytes_ == bytes_max) {  // A long scan is likely to continue.
-    const std::uint64_t next =
-        move == Move::kForward ? end : begin - std::min(begin, readahead_bytes_);
-    table_->reader_.WillRead(next, readahead_bytes_);
+    if (move == Move::kForward) {
+      table_->reader_.WillRead(end, readahead_bytes_);
+    } else if (const std::uint64_t bytes = std::min(begin, readahead_bytes_); bytes > 0) {
+      table_->reader_.WillRead(begin - bytes, bytes);
+    }
   }
   return {};
 }

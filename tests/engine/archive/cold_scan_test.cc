@@ -96,7 +96,7 @@ TEST_P(ColdScan, CostsAboutTheSameInBothDirections) {
               "\n",
               forward.requests, forward.bytes, reverse.requests, reverse.bytes);
   EXPECT_LE(reverse.requests, forward.requests * 3 / 2 + 10);
-  EXPECT_LE(reverse.bytes, bytes_ * 11 / 10);
+  EXPECT_LE(reverse.bytes, forward.bytes * 102 / 100);
 }
 
 // The engine itself requests the next values of a scan, and each request is rounded to chunks.
