@@ -44,7 +44,7 @@ std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setu
   }
   return std::shared_ptr<PlaceContext>(
       new PlaceContext{.scheduler = setup.scheduler,
-                       .has_limit = setup.local_bytes_max > 0,
+                       .local_bytes_max = setup.local_bytes_max,
                        .engine_files = setup.files,
                        .cold = {.disk = disk,
                                 .directory = setup.directory,
@@ -171,6 +171,9 @@ void ArchivedTables::StopFetching() {
 
 // An outage ends the round. The failure of one object does not keep the others waiting.
 std::chrono::nanoseconds ArchivedTables::TendTables() {
+  if (context_->read_clock.TakeDueReview()) {
+    Evict();
+  }
   std::vector<Known> due = All();
   const auto is_settled = [](const Known& it) { return !it.table->needs_tending(); };
   std::erase_if(due, is_settled);
@@ -259,11 +262,12 @@ bool ArchivedTables::needs_upload() const {
     return false;
   }
   const Usage now = usage();
-  if (now.local - now.evictable > EvictionThreshold()) {
+  const std::uint64_t threshold = EvictionThreshold(local_bytes_max());
+  if (now.local - now.evictable > threshold) {
     return now.unarchived > 0;
   }
   // While all data fits, an upload would free nothing.
-  return now.local + now.cold > EvictionThreshold() && now.unarchived > EvictionThreshold() / 3;
+  return now.local + now.cold > threshold && now.unarchived > threshold / 3;
 }
 
 bool ArchivedTables::is_over_limit() const {
@@ -271,7 +275,7 @@ bool ArchivedTables::is_over_limit() const {
     return false;
   }
   const Usage now = usage();
-  return now.local - now.evictable > EvictionThreshold() && now.unarchived > 0;
+  return now.local - now.evictable > EvictionThreshold(local_bytes_max()) && now.unarchived > 0;
 }
 
 std::optional<std::string> ArchivedTables::TakeLimitWarning() {
@@ -329,22 +333,25 @@ std::set<std::string> ArchivedTables::LostObjects() const {
   return objects;
 }
 
-// Blob files and deep levels go first, because compactions read them least often. Within a level,
-// the least recently read table goes first.
-std::vector<std::shared_ptr<PlacedTable>> ArchivedTables::InEvictionOrder() const {
-  std::multimap<std::pair<int, std::uint64_t>, std::shared_ptr<PlacedTable>> ranked;
-  for (const Known& known : All()) {
-    if (const PlacedTable::Summary table = known.table->summary(); table.is_evictable) {
-      const int depth = known.is_live && !known.name.is_blob_file() ? table.level : kLevelCount;
-      ranked.emplace(std::pair(-depth, table.last_read), known.table);
-    }
+EvictionFacts ArchivedTables::GatherEvictionFacts(const std::vector<Known>& tables) const {
+  EvictionFacts facts{.limit = local_bytes_max(),
+                      .local_bytes = usage().local,
+                      .cache_bytes = context_->cold.cache.bytes(),
+                      .is_store_failing = failure().has_value()};
+  facts.tables.reserve(tables.size());
+  for (const Known& known : tables) {
+    const PlacedTable::Summary table = known.table->summary();
+    facts.tables.push_back(
+        {.bytes = table.bytes,
+         .tail_bytes = table.tail_bytes,
+         .depth = known.is_live && !known.name.is_blob_file() ? table.level : kLevelCount,
+         .last_read = table.last_read,
+         .reads = known.table->read_tracker().Recent(),
+         .is_new = known.table->read_tracker().is_new(),
+         .is_cold = table.is_evicted,
+         .is_evictable = table.is_evictable});
   }
-  std::vector<std::shared_ptr<PlacedTable>> tables;
-  tables.reserve(ranked.size());
-  for (const auto& [rank, table] : ranked) {
-    tables.push_back(table);
-  }
-  return tables;
+  return facts;
 }
 
 void ArchivedTables::Evict() {
@@ -352,20 +359,22 @@ void ArchivedTables::Evict() {
     return;
   }
   MutexLock evicting(evicting_);
-  const Usage now = usage();
-  std::uint64_t local = now.local;
-  // The WAL and the reserve alone may exceed a limit of 1 MiB. Evicting the last few bytes of
-  // tables would not help then, and would make a nearly empty database depend on its archive.
-  const std::uint64_t negligible_bytes = setup_.local_bytes_max / 64;
-  if (local > EvictionThreshold() && now.evictable > negligible_bytes) {
-    for (const std::shared_ptr<PlacedTable>& table : InEvictionOrder()) {
-      if (local > EvictionThreshold() && table->Evict()) {
-        const PlacedTable::Summary evicted = table->summary();
-        local -= std::min(local, evicted.bytes - evicted.tail_bytes);
+  const std::vector<Known> tables = All();
+  EvictionFacts facts = GatherEvictionFacts(tables);
+  // If an eviction fails, the next plan picks other tables instead.
+  for (bool has_failed = true; std::exchange(has_failed, false);) {
+    for (const Eviction& eviction : PlanEvictions(facts)) {
+      EvictionFacts::Table& table = facts.tables[eviction.table];
+      table.is_evictable = false;
+      table.is_cold = tables[eviction.table].table->Evict();
+      if (table.is_cold) {
+        facts.local_bytes -= std::min(facts.local_bytes, table.bytes - table.tail_bytes);
+      } else {
+        has_failed = true;
       }
     }
   }
-  context_->cold.cache.SetCapacity(CacheBytesBeside(local, setup_.local_bytes_max));
+  context_->cold.cache.SetCapacity(CacheBytesBeside(facts.local_bytes, facts.limit));
 }
 
 void ArchivedTables::Attach(std::shared_ptr<FileSystem> files,

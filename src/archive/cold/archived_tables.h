@@ -5,10 +5,8 @@
 // for objects that failed. Thread-safe.
 //
 // The limit covers the whole directory (I-A29), so the engine writes through `shared_disk`, which
-// counts every file. Tables are evicted until all files but the cache take three quarters of the
-// limit. If that needs an upload, new tables wait for it. The last quarter is room for the files
-// that are being written, which db/version/disk_shares.h sizes. The cache borrows whatever is
-// unused, and shrinks as other files grow.
+// counts every file. PlanEvictions decides which tables go. If the limit needs an upload first, new
+// tables wait for it. The cache borrows whatever is unused, and shrinks as other files grow.
 #pragma once
 
 #include <atomic>
@@ -24,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/cold/eviction_plan.h"
 #include "archive/cold/metered_directory.h"
 #include "archive/cold/placed_table.h"
 #include "archive/format/archived_file.h"
@@ -66,8 +65,8 @@ class ArchivedTables final : public TableTier {
   // Call only before StartFetching.
   Result<void> DownloadAll();
   // Starts the background task. It also fetches the tails of cold tables, or without a limit the
-  // whole tables.
-  // It calls `on_tending` whenever the result of `failure` may have changed.
+  // whole tables, and calls Evict whenever the ReadClock asks for a review. It calls `on_tending`
+  // whenever the result of `failure` may have changed.
   void StartFetching(std::function<void()> on_tending = [] {});
   void StopFetching();
   void Evict();
@@ -132,8 +131,7 @@ class ArchivedTables final : public TableTier {
   std::shared_ptr<PlacedTable> Find(const TableName& name) const FIRN_EXCLUDES(mutex_);  // Or null.
   std::vector<Known> All() const FIRN_EXCLUDES(mutex_);
   Usage usage() const FIRN_EXCLUDES(mutex_);
-  std::uint64_t EvictionThreshold() const { return setup_.local_bytes_max / 4 * 3; }
-  std::vector<std::shared_ptr<PlacedTable>> InEvictionOrder() const;
+  EvictionFacts GatherEvictionFacts(const std::vector<Known>& tables) const;
   std::chrono::nanoseconds TendTables();  // Returns when it is next due.
 
   const Setup setup_;

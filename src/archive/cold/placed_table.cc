@@ -19,10 +19,20 @@ PlacedTable::PlacedTable(std::shared_ptr<PlaceContext> context, const TableName&
 }
 
 void PlacedTable::Touch() const {
-  if (context_->has_limit) {
+  if (context_->has_limit()) {
     last_read_.store(context_->reads.fetch_add(1, std::memory_order_relaxed),
                      std::memory_order_relaxed);
   }
+}
+
+void PlacedTable::NoteRead(std::uint64_t offset, std::uint64_t bytes) const {
+  if (context_->has_limit()) {
+    read_tracker_.NoteRead({offset, std::min(offset + bytes, body_bytes_.load())});
+  }
+}
+
+void PlacedTable::UpdateBodyBytes() {
+  body_bytes_ = bytes_ - std::min(bytes_, object_ != nullptr ? object_->file().tail_bytes : 0);
 }
 
 Result<std::shared_ptr<const ReadableFile>> PlacedTable::Source() const {
@@ -32,7 +42,7 @@ Result<std::shared_ptr<const ReadableFile>> PlacedTable::Source() const {
   }
   if (local_ == nullptr) {
     FIRN_TRY_ASSIGN(local_, context_->engine_files->OpenReadable(path_));
-    if (!context_->has_limit && first_local_ == nullptr) {
+    if (!context_->has_limit() && first_local_ == nullptr) {
       first_local_ = local_;
       direct_ = local_.get();
     }
@@ -59,7 +69,12 @@ Result<Value> PlacedTable::UseSource(const Call& call) const {
 
 Result<std::size_t> PlacedTable::Read(std::uint64_t offset, std::span<char> out) const {
   Touch();
-  return UseSource<std::size_t>([&](const ReadableFile& file) { return file.Read(offset, out); });
+  Result<std::size_t> read =
+      UseSource<std::size_t>([&](const ReadableFile& file) { return file.Read(offset, out); });
+  if (read) {
+    NoteRead(offset, *read);
+  }
+  return read;
 }
 
 Result<std::uint64_t> PlacedTable::Size() const {
@@ -74,9 +89,14 @@ void PlacedTable::WillRead(std::uint64_t offset, std::uint64_t length) const {
 
 bool PlacedTable::TryRead(std::uint64_t offset, std::span<char> out) const {
   Touch();
-  return UseSource<bool>(
-             [&](const ReadableFile& file) -> Result<bool> { return file.TryRead(offset, out); })
-      .value_or(false);
+  const auto try_read = [&](const ReadableFile& file) -> Result<bool> {
+    return file.TryRead(offset, out);
+  };
+  const bool is_read = UseSource<bool>(try_read).value_or(false);
+  if (is_read) {
+    NoteRead(offset, out.size());
+  }
+  return is_read;
 }
 
 TablePlace PlacedTable::place() const {
@@ -100,7 +120,7 @@ std::shared_ptr<const ColdFile> PlacedTable::cold() const {
 PlacedTable::Summary PlacedTable::summary() const {
   MutexLock lock(mutex_);
   const bool is_archived = trust_ == Trust::kArchived;
-  return {.bytes = cold_ != nullptr ? object_->file().bytes : bytes_,
+  return {.bytes = object_ != nullptr ? object_->file().bytes : bytes_,
           .tail_bytes = object_ != nullptr ? object_->file().tail_bytes : 0,
           .last_read = last_read_.load(std::memory_order_relaxed),
           .level = level_,
@@ -114,6 +134,7 @@ void PlacedTable::NoteInTree(int level, const TableMeta& meta) {
   MutexLock lock(mutex_);
   bytes_ = meta.bytes();
   level_ = level;
+  UpdateBodyBytes();
 }
 
 void PlacedTable::SetObject(const ArchivedFile& file, const std::shared_ptr<ArchiveStore>& store,
@@ -131,6 +152,7 @@ void PlacedTable::SetObject(const ArchivedFile& file, const std::shared_ptr<Arch
     }
     object_ =
         std::make_shared<TableObject>(store, file, context_->scheduler->clock(), context_->tending);
+    UpdateBodyBytes();
     trust_ = trust;
     retry_.reset();
   }
@@ -376,7 +398,7 @@ Result<void> PlacedTable::TendNow() {
   if (evicted == nullptr) {
     return {};
   }
-  if (context_->has_limit) {
+  if (context_->has_limit()) {
     return evicted->FetchTail();
   }
   FIRN_TRY(Download());
@@ -405,7 +427,7 @@ Result<void> PlacedTable::Tend() {
 bool PlacedTable::needs_tending() const {
   MutexLock lock(mutex_);
   return damage_ || retry_ || is_object_suspect_ || (object_ != nullptr && object_->failure()) ||
-         (cold_ != nullptr && (!context_->has_limit || cold_->needs_tail()));
+         (cold_ != nullptr && (!context_->has_limit() || cold_->needs_tail()));
 }
 
 std::optional<Error> PlacedTable::failure() const {

@@ -15,6 +15,7 @@
 #include <string>
 
 #include "archive/cold/cold_file.h"
+#include "archive/cold/read_tracker.h"
 #include "archive/cold/table_object.h"
 #include "base/mutex.h"
 #include "db/version/table_tier.h"
@@ -26,8 +27,8 @@ namespace firn {
 // What the tables of a directory share.
 struct PlaceContext {
   const std::shared_ptr<Scheduler> scheduler;
-  const bool has_limit;
-  Alarm tending{};  // Woken whenever a table may need Tend.
+  const std::uint64_t local_bytes_max;  // 0 without a limit.
+  Alarm tending{};  // Woken whenever a table may need Tend, or a review of the reads is due.
   std::atomic<bool> is_fetching{false};
   std::atomic<bool> is_stopping{false};
   std::atomic<std::uint64_t> reads{0};
@@ -37,6 +38,9 @@ struct PlaceContext {
   std::shared_ptr<DamageRegistry> damage = std::make_shared<DamageRegistry>();
   std::function<void(const std::string& text)> on_healed{};
   ColdContext cold;
+  ReadClock read_clock{local_bytes_max, cold.cache.chunk_bytes(), tending};
+
+  bool has_limit() const { return local_bytes_max > 0; }
 };
 
 inline constexpr std::string_view kDownloadFilePrefix = "ARCHIVE-DOWNLOAD-";
@@ -50,7 +54,7 @@ class PlacedTable final : public ReadableFile {
     kArchived,  // The writer also vouches for it, so the local file may be evicted.
   };
   struct Summary {
-    std::uint64_t bytes = 0;  // 0 until it is evicted or in a tree.
+    std::uint64_t bytes = 0;  // 0 until it has an object or is in a tree.
     std::uint64_t tail_bytes = 0;
     std::uint64_t last_read = 0;  // The value of PlaceContext::reads at the last read.
     int level = 0;
@@ -90,6 +94,7 @@ class PlacedTable final : public ReadableFile {
   bool needs_tending() const;
   std::optional<Error> failure() const;
   Summary summary() const;
+  const ReadTracker& read_tracker() const { return read_tracker_; }
   std::shared_ptr<TableObject> object() const;  // May be null.
 
  private:
@@ -106,6 +111,8 @@ class PlacedTable final : public ReadableFile {
   Result<Value> UseSource(const Call& call) const;
   Result<void> DeleteIfPresent(const std::string& path) const;
   void Touch() const;
+  void NoteRead(std::uint64_t offset, std::uint64_t bytes) const;
+  void UpdateBodyBytes() FIRN_REQUIRES(mutex_);
   void SetCold(std::shared_ptr<const ColdFile> cold) FIRN_REQUIRES(moving_) FIRN_EXCLUDES(mutex_);
   std::shared_ptr<const ColdFile> MakeCold() const FIRN_EXCLUDES(mutex_);
   void ReportDamage() FIRN_EXCLUDES(mutex_);
@@ -121,6 +128,10 @@ class PlacedTable final : public ReadableFile {
   const TableName name_;
   const std::string path_;
   mutable std::atomic<std::uint64_t> last_read_{0};
+  mutable ReadTracker read_tracker_{context_->read_clock};
+  // Only reads below this offset count, because the tail stays on the disk anyway. It is 0 until
+  // the table is in a tree, so that opening the table does not count either.
+  std::atomic<std::uint64_t> body_bytes_{0};
   std::atomic<bool> holds_lost_blocks_{false};
   std::atomic<bool> is_object_suspect_{false};
   // Without a limit, reads take no mutex until the table is healed. Points to `first_local_`.

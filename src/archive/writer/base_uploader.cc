@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/cold/untracked_read_scope.h"
 #include "archive/format/chain_order.h"
 #include "archive/format/frames.h"
 #include "base/check.h"
@@ -102,6 +103,7 @@ Result<ArchivedFile> BaseUploader::ObjectFor(const TableFile& table) const {
 }
 
 Result<ArchivedFile> BaseUploader::UploadFile(const TableFile& table) {
+  const UntrackedReadScope untracked;
   FIRN_TRY(uses_.proceed());
   FIRN_TRY_ASSIGN(const ArchivedFile file, ObjectFor(table));
   const std::string& name = file.name;
