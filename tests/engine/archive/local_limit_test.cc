@@ -16,6 +16,7 @@
 #include "archive/format/archive_manifest.h"
 #include "base/random.h"
 #include "db/directory/directory.h"
+#include "db/tree/lanes.h"
 #include "engine/archive/archive_testing.h"
 
 namespace firn::local_limit_test {
@@ -65,15 +66,15 @@ TEST_P(LocalLimit, HoldsForTheWholeDirectoryAtDefaultOptions) {
   std::uint64_t peak = 0;
   std::uint64_t tails = 0;
   TestArchive machine(1, 4);
+  for (const Lane lane : {kCompactionLane, kOverdueLane}) {  // They wait for uploads.
+    machine.scheduler->KeepOutermost(lane);
+  }
   machine.setup.options.local_bytes_max = kLimit;
   Environment environment = machine.environment();
   environment.holds_reserve = true;
   machine.database = DatabaseOf(
       OpenArchivedEngine(environment, kTestDirectory, {}, machine.CurrentSetup()).value());
   ASSERT_ARCHIVE_OK(machine.database.SetOptions({.memtable_bytes = 32 << 20}));
-  if (load.writes == Writes::kInsertsAndACounter) {  // One compaction takes all the data.
-    ASSERT_ARCHIVE_OK(machine.database.SetOptions({.auto_compaction = false}));
-  }
   bool has_grown = false;
   machine.files->SetHook([&](const Operation& operation) {
     has_grown |= operation.kind == OperationKind::kAllocate ||
