@@ -38,6 +38,7 @@ namespace {
 constexpr const char* kStored[] = {
     "engine-0.1.0",
     "super-640777a",
+    "narrowed-cbe8edc",
 };
 
 void Unpack(const std::string& name, const std::string& directory) {
