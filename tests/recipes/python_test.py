@@ -131,7 +131,7 @@ def test_a_leader_runs_again_after_a_lost_term_and_resigns_when_its_work_is_done
     candidate = pool.submit(lead, db, "a", "ann", work, 3)
     assert next(observer)[:2] == ("ann", 1)
     db.delete(holder_key("a"))
-    assert next(filter(None, observer))[:2] == ("ann", 2)
+    assert next(filter(None, observer))[:2] == ("ann", 3)  # The release has used up token 2.
     is_done.set()
     candidate.result(SECONDS_MAX)
     assert read_holder(db, "a") is None and next(observer) is None
