@@ -15,7 +15,11 @@ std::string KeyOf(int row) { return "key" + std::to_string(row); }
 
 class Store {
  public:
-  Store() { engine_.Open(SmallOptions()).value(); }
+  // Like a node's store, it keeps the revision of each row.
+  Store() {
+    engine_.set_retention([](const AppliedPoint&) { return Retention{}; });
+    engine_.Open(SmallOptions()).value();
+  }
 
   TestEngine* operator->() { return &engine_; }
 

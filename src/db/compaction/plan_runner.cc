@@ -40,7 +40,7 @@ class InstalledSteps {
   InstalledSteps(const InstalledSteps&) = delete;
   InstalledSteps& operator=(const InstalledSteps&) = delete;
 
-  void Add(const VersionEdit& step, const Version& before) {
+  static std::int64_t GrowthBy(const VersionEdit& step, const Version& before) {
     std::int64_t bytes = 0;
     for (const VersionEdit::Added& added : step.added) {
       if (!added.table.name.is_blob_file()) {
@@ -52,6 +52,9 @@ class InstalledSteps {
         bytes -= static_cast<std::int64_t>(table.uncompressed_bytes());
       }
     });
+    return bytes;
+  }
+  void Add(std::int64_t bytes) {
     bytes_ += bytes;
     all_ += bytes;
   }
@@ -281,8 +284,10 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
       .install = [this, &control, &install, &report, &steps](
                      VersionEdit step, const std::string& next_key) -> Result<void> {
         report.NoteInstalled(step);
-        steps.Add(step, *tree_.version());
+        const std::int64_t growth = InstalledSteps::GrowthBy(step, *tree_.version());
+        steps.Add(std::max<std::int64_t>(growth, 0));
         FIRN_TRY(install(std::move(step)));
+        steps.Add(std::min<std::int64_t>(growth, 0));
         if (control.after_step) {
           control.after_step(next_key);
         }

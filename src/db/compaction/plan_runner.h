@@ -95,7 +95,7 @@ class PlanRunner {
   // The memory that each thread of the job takes.
   std::size_t MemoryFor(const CompactionPlan& plan) const;
   // What the steps of running jobs have added to the tree, where narrowed inputs count in full. A
-  // job counts a step before it installs it, and forgets its steps after its inputs are gone.
+  // job counts growth before it installs it, and shrinkage afterwards.
   std::int64_t duplicated_bytes() const { return duplicated_bytes_; }
 
  private:

@@ -275,7 +275,7 @@ TEST(StoreSizeTest, ReclaimsHistoryInTablesWithoutASample) {
   EXPECT_LT(TotalOf(store) / live, 1.05);
 }
 
-TEST(StoreSizeTest, DoesNotGrowWhileACompactionIsInstalledInParts) {
+TEST(StoreSizeTest, DoesNotGrowWhileACompactionTakesSteps) {
   Options options = PodOptions();
   options.table_bytes = 32 << 10;
   options.auto_compaction = false;
