@@ -145,7 +145,7 @@ groups:
           summary: "{{ $labels.instance }} has used over 95% of its quota"
           description: >-
             Delete the etcd keys that you do not need and compact the history, or raise the quota.
-            If the size does not fall, an open snapshot keeps the history: see firn snapshot list.
+            If the size does not fall, a download keeps the history: see firn snapshot list.
             Without a quota, this alert means that the disk is nearly full. See
             docs/etcd/operate.md#database-space-exceeded.
       - alert: etcdExcessiveDatabaseGrowth

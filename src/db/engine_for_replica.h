@@ -50,7 +50,8 @@ class EngineForReplica {
 
   // Sets the time of reads (db/tree/replicated_time.h). Call before the writes of that time.
   virtual void SetTime(UnixTime now) = 0;
-  // Takes a snapshot that has a SnapshotTime.
+  // Takes a snapshot that has a SnapshotTime. It must not read keys with history: clients hold such
+  // snapshots for hours, so they keep none of it (HistoryUse).
   virtual Snapshot TakeTimedSnapshot() const = 0;
   // Compactions have more to drop once the floor of the flushed state reaches this time.
   virtual UnixTime next_expiry() const = 0;

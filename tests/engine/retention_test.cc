@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/engine_testing.h"
 
@@ -51,22 +52,35 @@ class RetentionTest : public testing::TestWithParam<std::uint64_t> {
     }
   }
 
+  void DeleteSome() {
+    const std::string from =
+        (random_.OneIn(2) ? "past" : "other") + std::to_string(random_.Below(4));
+    WriteBatch batch;
+    batch.DeleteRange(from, from + '5');
+    engine_.Write(batch).value();
+    state_.erase(state_.lower_bound(from), state_.lower_bound(from + '5'));
+  }
+
   void ExpectPast(SequenceNumber sequence, const State& state) {
     const std::optional<Snapshot> past = engine_.engine().SnapshotAt(sequence);
     ASSERT_TRUE(past.has_value()) << sequence.value;
+    ExpectSees(*past, "past", state);
+  }
+
+  void ExpectSees(const Snapshot& snapshot, const std::string& prefix, const State& state) {
     State seen;
-    Iterator rows = engine_.engine().NewIterator({.prefix = "past", .snapshot = &*past});
+    Iterator rows = engine_.engine().NewIterator({.prefix = prefix, .snapshot = &snapshot});
     for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
       seen.emplace(rows.key(), rows.value());
     }
     ASSERT_TRUE(rows.status().has_value());
     State wanted = state;
-    std::erase_if(wanted, [](const auto& row) { return !row.first.starts_with("past"); });
-    ASSERT_EQ(seen, wanted) << "at " << sequence.value;
+    std::erase_if(wanted, [&](const auto& row) { return !row.first.starts_with(prefix); });
+    ASSERT_EQ(seen, wanted) << "at " << snapshot.sequence();
     for (int i = 0; i < 40; i += 7) {
-      const std::string key = "past" + std::to_string(i);
+      const std::string key = prefix + std::to_string(i);
       const auto row = wanted.find(key);
-      EXPECT_EQ(engine_.Get(key, {.snapshot = &*past}).value(),
+      EXPECT_EQ(engine_.Get(key, {.snapshot = &snapshot}).value(),
                 row == wanted.end() ? std::nullopt : std::optional(row->second));
     }
   }
@@ -106,6 +120,32 @@ TEST_P(RetentionTest, PreservesEveryRetainedState) {
   }
 }
 
+TEST_P(RetentionTest, TimedSnapshotsSeeOtherKeysWhileHistoryMovesPastThem) {
+  std::vector<std::pair<Snapshot, State>> timed;
+  for (int round = 0; round < 60; ++round) {
+    for (int i = 0; i < 100; ++i) {
+      random_.OneIn(50) ? DeleteSome() : Write();
+    }
+    if (round % 10 == 0) {
+      timed.emplace_back(engine_.engine().for_replica().TakeTimedSnapshot(), state_);
+    }
+    switch (random_.Below(4)) {
+      case 0: engine_.engine().CompactRange({}).value(); break;
+      case 1: engine_.engine().Flush().value(); break;
+      case 2: MoveOn(); break;
+      default: engine_.scheduler().RunUntilIdle(); break;
+    }
+    for (const auto& [snapshot, state] : timed) {
+      ExpectSees(snapshot, "other", state);
+    }
+    if (!states_.empty()) {
+      ExpectPast(states_.begin()->first, states_.begin()->second);
+    }
+  }
+  EXPECT_GT(retention_.since.value, timed.front().first.sequence());
+  EXPECT_FALSE(engine_.engine().SnapshotAt({retention_.since.value - 1}));
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, RetentionTest, testing::Range(std::uint64_t{1}, std::uint64_t{9}));
 
 class PastOfOneKey : public testing::Test {
@@ -118,6 +158,13 @@ class PastOfOneKey : public testing::Test {
       }
     }
     return entries;
+  }
+
+  void BecomeIdle() {
+    for (int i = 0; i < 20; ++i) {
+      engine_.scheduler().Advance(std::chrono::milliseconds(100));
+      engine_.scheduler().RunUntilIdle();
+    }
   }
 
   TestEngine engine_;
@@ -136,12 +183,31 @@ TEST_F(PastOfOneKey, ReclaimsSpaceWhenRetentionAdvances) {
                                                .since = engine_.engine().LatestSequence(),
                                                .forgotten_from = {},
                                                .forgotten_to = {}});
-  for (int i = 0; i < 20; ++i) {  // Wait until the engine is idle.
-    engine_.scheduler().Advance(std::chrono::milliseconds(100));
-    engine_.scheduler().RunUntilIdle();
-  }
+  BecomeIdle();
   EXPECT_EQ(Entries(), 1u) << "without being asked";
   EXPECT_EQ(engine_.Get("key").value(), "999");
+}
+
+TEST_F(PastOfOneKey, IsKeptByASnapshotUnlessThatIsTimed) {
+  Retention retention{.prefix = "k", .since = {}, .forgotten_from = {}, .forgotten_to = {}};
+  engine_.set_retention([&](const AppliedPoint&) { return Result<Retention>(retention); });
+  engine_.Open(SmallOptions()).value();
+  engine_.Put("key", "first").value();
+  const Snapshot timed = engine_.engine().for_replica().TakeTimedSnapshot();
+  std::optional<Snapshot> plain = engine_.engine().TakeSnapshot();
+  for (int i = 0; i < 500; ++i) {
+    engine_.Put("key", std::to_string(i)).value();
+    engine_.Delete("key" + std::to_string(i)).value();
+  }
+  retention.since = engine_.engine().LatestSequence();
+  engine_.engine().for_replica().SetRetention(retention);
+  engine_.engine().CompactRange({}).value();
+  BecomeIdle();
+  EXPECT_EQ(Entries(), 1'001u);
+  plain.reset();
+  BecomeIdle();
+  EXPECT_EQ(Entries(), 1u) << "neither the timed snapshot's version nor a tombstone stays";
+  engine_.Close().value();
 }
 
 TEST_F(PastOfOneKey, DropsObsoleteTablesWithoutRewritingThem) {

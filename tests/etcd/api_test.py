@@ -54,6 +54,17 @@ def fill(firn: Firn, count: int) -> None:
             wire.call("KV/Put", {"key": b"%03d" % i, "value": random.Random(i).randbytes(100_000)})
 
 
+def used(firn: Firn) -> float:
+    return Scrape(firn).sum("firn_etcd_quota_used_bytes")
+
+
+def used_after_deleting_all(firn: Firn) -> float:
+    call(firn, "KV/Compact",
+         revision=int(call(firn, "KV/DeleteRange", **ALL)["header"]["revision"]))
+    call(firn, "Maintenance/Defragment")
+    return used(firn)
+
+
 def stream(firn: Firn, **fields: Any) -> Iterator[pb.RangeResponse]:
     """A fixed flow-control window makes the server wait for the reader."""
     with grpc.insecure_channel(firn.address, [("grpc.http2.bdp_probe", 0)]) as channel:
@@ -148,9 +159,6 @@ def test_the_quota_stops_all_members_until_space_is_freed() -> None:
 
 
 def test_the_quota_neither_counts_nor_refuses_application_data() -> None:
-    def used() -> float:
-        return Scrape(firn).sum("firn_etcd_quota_used_bytes")
-
     with Firn(tick="10ms", etcd_quota="4MiB") as firn:
         calls = DatabaseCalls(firn)
         logs = calls.open(b"logs")
@@ -163,39 +171,51 @@ def test_the_quota_neither_counts_nor_refuses_application_data() -> None:
         assert firn.stop() == 0
         firn.start()
         call(firn, "KV/Put", key=b"after a restart")
-        assert used() == pytest.approx(1_200_000, abs=10_000)
+        assert used(firn) == pytest.approx(1_200_000, abs=10_000)
         assert int(call(firn, "Maintenance/Status")["dbSize"]) > 13_200_000
 
         with pytest.raises(grpc.RpcError, match=NO_SPACE):
             fill(firn, 50)
-        assert 3 << 20 < used() <= 4 << 20
+        assert 3 << 20 < used(firn) <= 4 << 20
         calls.commit(logs, {"put": {"key": b"during the alarm"}})
-        call(firn, "KV/Compact",
-             revision=int(call(firn, "KV/DeleteRange", **ALL)["header"]["revision"]))
-        call(firn, "Maintenance/Defragment")
-        assert used() < 200_000
+        assert used_after_deleting_all(firn) < 200_000
         for alarm in alarms(firn):
             alarms(firn, action="DEACTIVATE", **alarm)
         fill(firn, 10)
 
 
-def test_the_log_leads_to_an_application_snapshot_that_keeps_the_quota_full() -> None:
-    def used() -> float:
-        return Scrape(firn).sum("firn_etcd_quota_used_bytes")
-
+def test_an_application_snapshot_keeps_nothing_that_the_quota_counts() -> None:
     with Firn(tick="10ms", etcd_quota="1MiB") as firn:
-        at = "--endpoints", firn.addresses["client"]
-        DatabaseCalls(firn).call("Read", open_snapshot="OPEN_SNAPSHOT_ALWAYS")
+        calls = DatabaseCalls(firn)
+        calls.commit({}, {"put": {"key": b"a", "value": b"old"}})
+        fill(firn, 5)
+        snapshot = calls.call("Read", open_snapshot="OPEN_SNAPSHOT_ALWAYS").snapshot
+        calls.commit({}, {"put": {"key": b"a", "value": b"new"}})
         with pytest.raises(grpc.RpcError, match=NO_SPACE):
             fill(firn, 20)
-        call(firn, "KV/Compact",
-             revision=int(call(firn, "KV/DeleteRange", **ALL)["header"]["revision"]))
-        call(firn, "Maintenance/Defragment")
-        assert used() > 900_000
+        assert used_after_deleting_all(firn) < 100_000
+        for alarm in alarms(firn):
+            alarms(firn, action="DEACTIVATE", **alarm)
+        fill(firn, 5)
+        read = calls.call("Read", snapshot=snapshot,
+                          queries=[{"span": {"keyspace": {}, "key": b"a"}}])
+        assert [entry.value for entry in read.results[0].entries] == [b"old"]
+
+
+def test_the_log_leads_to_a_stalled_download_that_keeps_the_quota_full() -> None:
+    with (Firn(tick="10ms", etcd_quota="16MiB") as firn,
+          grpc.insecure_channel(firn.address, [("grpc.http2.bdp_probe", 0)]) as small_window):
+        at = "--endpoints", firn.addresses["client"]
+        with pytest.raises(grpc.RpcError, match=NO_SPACE):
+            fill(firn, 200)
+        download = small_window.unary_stream("/etcdserverpb.Maintenance/Snapshot")(b"")
+        until(lambda: "etcd snapshot" in run("snapshot", "list", *at).stdout, "the download")
+        assert used_after_deleting_all(firn) > 15_000_000
         assert "see `firn snapshot list`" in firn.log()
 
         run("snapshot", "end", run("snapshot", "list", *at).stdout.splitlines()[1].split()[0], *at)
-        until(lambda: used() < 100_000, "the space, without another defragmentation")
+        until(lambda: used(firn) < 1_000_000, "the space, without another defragmentation")
+        download.cancel()
         for alarm in alarms(firn):
             alarms(firn, action="DEACTIVATE", **alarm)
         fill(firn, 5)

@@ -340,16 +340,17 @@ void Accountant::Assess(const Version& version, const AccountingFacts& facts,
   const Retention& retention = facts.readers.retention;
   Horizon& horizon = record.horizon;
   horizon = {.ranges_seen = horizon_.ranges_seen, .history_since = retention.since};
-  const auto is_seen_by_all = [&](SequenceNumber sequence, bool has_history) {
-    return HasPassed(sequence, facts.readers.sequences.front(), horizon.reader) &&
-           (!has_history || sequence <= retention.since);
+  const auto is_seen_by_all = [&](SequenceNumber sequence) {
+    return HasPassed(sequence, facts.readers.sequences.front(), horizon.reader);
   };
   const auto is_expired = [&](UnixTime time) {
     return time.count() > 0 && HasPassed(time, facts.confirmed_now, horizon.confirmed);
   };
   TableAccount& account = record.account;
   account = {.untouched = record.below.untouched};
-  if (is_seen_by_all(meta.properties.largest_sequence, retention.KeepsAnyOf(meta))) {
+  const SequenceNumber newest = meta.properties.largest_sequence;
+  if ((retention.KeepsAllOf(meta) || is_seen_by_all(newest)) &&
+      (!retention.KeepsAnyOf(meta) || newest <= retention.since)) {
     const TableProperties& about = meta.properties;
     account = record.below;
     account.tombstone_bytes =
@@ -372,7 +373,7 @@ void Accountant::Assess(const Version& version, const AccountingFacts& facts,
       account.expired += each;
     } else if ((meets_ranges && ranges.Newest(entry.key, horizon.ranges_seen) > entry.sequence) ||
                (entry.replaced_at.value != 0 && !retention.Keeps(entry.key) &&
-                is_seen_by_all(entry.replaced_at, false))) {
+                is_seen_by_all(entry.replaced_at))) {
       account.garbage += each;
     }
   }

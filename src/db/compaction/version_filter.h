@@ -24,16 +24,13 @@
 
 namespace firn {
 
-// The history that compactions retain for keys with a given prefix. Other keys keep only the
-// versions that open snapshots see.
-
 class VersionFilter {
  public:
   // Versions above the last sequence are too new to judge and are always kept. The range tombstones
   // themselves are retained elsewhere for as long as needed.
   explicit VersionFilter(LiveSnapshots readers, RangeSet range_tombstones = {})
       : readers_(std::move(readers)),
-        past_(readers_.SequencesOfPast()),
+        past_{readers_.start_of_history()},
         range_tombstones_(std::move(range_tombstones)) {}
 
   // Whether to keep the entry. Entries must come in entry order. `nothing_below`: no table deeper

@@ -40,7 +40,7 @@ class SnapshotHandle {
       : taken_(revision), sequence_(revision), remote_(std::move(remote)) {}
   ~SnapshotHandle() {
     if (list_ != nullptr) {
-      list_->Release(taken_);
+      list_->Release(taken_, time_ != nullptr ? HistoryUse::kNone : HistoryUse::kRead);
     }
   }
   SnapshotHandle(const SnapshotHandle&) = delete;

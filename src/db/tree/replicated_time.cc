@@ -35,7 +35,7 @@ UnixTime ReplicatedTime::DroppableUpTo() const {
 SnapshotTime::SnapshotTime(std::shared_ptr<ReplicatedTime> source, SnapshotList& list)
     : source_(std::move(source)) {
   const MutexLock lock(source_->mutex_);
-  sequence_ = list.Take();
+  sequence_ = list.Take(HistoryUse::kNone);
   now_ = source_->now();
   position_ = source_->snapshots_.insert(source_->snapshots_.end(), this);
 }

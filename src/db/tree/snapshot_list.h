@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <set>
@@ -22,6 +23,10 @@
 
 namespace firn {
 
+// Whether a snapshot reads the keys with history (Retention). One that does not may see any of
+// their versions or none, and so does not keep their history from being dropped.
+enum class HistoryUse : bool { kNone, kRead };
+
 class SnapshotList {
  public:
   explicit SnapshotList(Alarm& housekeeping) : housekeeping_(housekeeping) {}
@@ -33,22 +38,23 @@ class SnapshotList {
   // Whatever advances that sequence must wake them.
   WriteWatchers& watchers() { return watchers_; }
 
-  SequenceNumber Take() {
+  SequenceNumber Take(HistoryUse use = HistoryUse::kRead) {
     if (mark_.is_inherited()) {
       return latest();
     }
     MutexLock lock(mutex_);
     const SequenceNumber sequence = latest();
-    open_.insert(sequence);
+    OpenWith(use).insert(sequence);
     return sequence;
   }
 
-  void Release(SequenceNumber sequence) {
+  void Release(SequenceNumber sequence, HistoryUse use) {
     if (mark_.is_inherited()) {
       return;
     }
     MutexLock lock(mutex_);
-    open_.erase(open_.find(sequence));
+    Sequences& open = OpenWith(use);
+    open.erase(open.find(sequence));
     housekeeping_.Wake();
   }
 
@@ -96,7 +102,7 @@ class SnapshotList {
       return std::nullopt;
     }
     if (!mark_.is_inherited()) {
-      open_.insert(sequence);
+      with_history_.insert(sequence);
     }
     return sequence;
   }
@@ -119,29 +125,33 @@ class SnapshotList {
   LiveSnapshots CurrentSnapshots() const {
     MutexLock lock(mutex_);
     std::vector<SequenceNumber> readers;
-    for (SequenceNumber sequence : open_) {
-      if (readers.empty() || readers.back() != sequence) {
-        readers.push_back(sequence);
-      }
-    }
-    const SequenceNumber last = latest();
-    if (readers.empty() || readers.back() != last) {
-      readers.push_back(last);
-    }
+    readers.reserve(with_history_.size() + without_history_.size() + 1);
+    std::ranges::merge(with_history_, without_history_, std::back_inserter(readers));
+    readers.push_back(latest());
+    readers.erase(std::ranges::unique(readers).begin(), readers.end());
     Retention retention = retention_;
     retention.since = Since();
     return {.sequences = std::move(readers), .retention = std::move(retention)};
   }
 
  private:
-  bool HasSince(SequenceNumber sequence) const FIRN_REQUIRES(mutex_) {
-    return !open_.empty() && *open_.rbegin() >= sequence;
+  using Sequences = std::multiset<SequenceNumber>;
+
+  Sequences& OpenWith(HistoryUse use) FIRN_REQUIRES(mutex_) {
+    return use == HistoryUse::kRead ? with_history_ : without_history_;
   }
-  // An open snapshot also pins all later history, so a caller that takes one before a request can
-  // read any state that the response refers to. The result never decreases, because no snapshot is
-  // taken below it.
+  bool HasSince(SequenceNumber sequence) const FIRN_REQUIRES(mutex_) {
+    const auto reaches = [sequence](const Sequences& open) {
+      return !open.empty() && *open.rbegin() >= sequence;
+    };
+    return reaches(with_history_) || reaches(without_history_);
+  }
+  // A snapshot that reads history also pins all later history, so a caller that takes one before a
+  // request can read any state that the response refers to. The result never decreases, because no
+  // snapshot is taken below it.
   SequenceNumber Since() const FIRN_REQUIRES(mutex_) {
-    return open_.empty() ? retention_.since : std::min(retention_.since, *open_.begin());
+    return with_history_.empty() ? retention_.since
+                                 : std::min(retention_.since, *with_history_.begin());
   }
 
   // In a cache line that only publishing writes to.
@@ -150,7 +160,8 @@ class SnapshotList {
   alignas(64) const ProcessMark mark_;
   Alarm& housekeeping_;
   mutable Mutex mutex_;
-  std::multiset<SequenceNumber> open_ FIRN_GUARDED_BY(mutex_);
+  Sequences with_history_ FIRN_GUARDED_BY(mutex_);
+  Sequences without_history_ FIRN_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<const SequenceNumber>> loads_ FIRN_GUARDED_BY(mutex_);  // Ascending.
   Retention retention_ FIRN_GUARDED_BY(mutex_);
 };

@@ -29,6 +29,9 @@ struct Retention {
     return !prefix.empty() && table.largest_key() >= prefix &&
            (table.smallest_key() < prefix || table.smallest_key().starts_with(prefix));
   }
+  bool KeepsAllOf(const TableMeta& table) const {
+    return Keeps(table.smallest_key()) && Keeps(table.largest_key());
+  }
   bool Forgets(std::string_view key) const { return forgotten_from <= key && key < forgotten_to; }
 };
 
@@ -39,20 +42,23 @@ struct LiveSnapshots {
   Retention retention;
 
   SequenceNumber latest() const { return sequences.back(); }
-  // The read sequences for range tombstones, which may also hide keys with history.
+  // The read sequence for keys with history. All versions above it are kept. Older snapshots do not
+  // read these keys.
+  SequenceNumber start_of_history() const { return std::min(retention.since, latest()); }
+  // The read sequences for range tombstones, which may hide keys with and without history. All
+  // tombstones above the last one are kept.
   std::vector<SequenceNumber> SequencesOfRanges() const {
-    return retention.prefix.empty() ? sequences : SequencesOfPast();
+    if (retention.prefix.empty()) {
+      return sequences;
+    }
+    std::vector<SequenceNumber> readers(sequences.begin(),
+                                        std::ranges::lower_bound(sequences, start_of_history()));
+    readers.push_back(start_of_history());
+    return readers;
   }
   // Clamps the sequence to that of the oldest reader.
   SequenceNumber SeenByAll(SequenceNumber range_tombstone) const {
     return std::min(range_tombstone, SequencesOfRanges().front());
-  }
-  // The read sequences for keys with history. All versions above the last one are kept.
-  std::vector<SequenceNumber> SequencesOfPast() const {
-    const SequenceNumber since = std::min(retention.since, latest());
-    std::vector<SequenceNumber> past(sequences.begin(), std::ranges::lower_bound(sequences, since));
-    past.push_back(since);
-    return past;
   }
 };
 

@@ -89,7 +89,7 @@ void EtcdNode::RaiseNoSpace(TaskRunner& runner, std::uint64_t auth_revision,
            {{"quota", std::to_string(setup_.limits.etcd_quota_bytes)},
             {"advice",
              "compact and defragment, or raise the quota, then run `etcdctl alarm disarm`; if the "
-             "size does not fall, an open snapshot of either API keeps the history: see `firn "
+             "size does not fall, the download of a snapshot keeps the history: see `firn "
              "snapshot list`"}});
   const etcd::Alarm alarm{.member = id().value, .type = etcd::Alarm::Type::kNoSpace};
   Submit(runner, etcd::SetAlarm{.alarm = alarm}, auth_revision,
