@@ -4,23 +4,23 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: firn
+  name: "firn"
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {app.kubernetes.io/name: firn}
+    matchLabels: {app.kubernetes.io/name: "firn"}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: firn
-  labels: {app.kubernetes.io/name: firn}
+  name: "firn"
+  labels: {app.kubernetes.io/name: "firn"}
 spec:
   clusterIP: None
   ipFamilyPolicy: PreferDualStack
   # Nodes must resolve each other to elect a leader, and are not ready until they have one.
   publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: firn}
+  selector: {app.kubernetes.io/name: "firn"}
   ports:
     - {name: client, port: 7101}
     - {name: etcd, port: 2379}
@@ -30,18 +30,18 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: firn
+  name: "firn"
 spec:
-  serviceName: firn
+  serviceName: "firn"
   replicas: 3
   # The first pod cannot become ready until a second one runs.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
-    matchLabels: {app.kubernetes.io/name: firn}
+    matchLabels: {app.kubernetes.io/name: "firn"}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: firn}
+      labels: {app.kubernetes.io/name: "firn"}
     spec:
       automountServiceAccountToken: false
       securityContext:
@@ -58,13 +58,13 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels: {app.kubernetes.io/name: firn}
+                matchLabels: {app.kubernetes.io/name: "firn"}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {app.kubernetes.io/name: firn}
+            matchLabels: {app.kubernetes.io/name: "firn"}
       containers:
         - name: firn
           image: firn
@@ -93,8 +93,8 @@ spec:
             - --peer-tls-certificate=/etc/firn/tls/tls.crt
             - --peer-tls-key=/etc/firn/tls/tls.key
             - --peer-tls-ca=/etc/firn/tls/ca.crt
-            - --memory=1GiB
-            - --tls-client-certificates=required
+            - "--memory=1GiB"
+            - "--tls-client-certificates=required"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -131,11 +131,11 @@ spec:
             - {name: tls, mountPath: /etc/firn/tls, readOnly: true}
       volumes:
         - name: tls
-          secret: {secretName: firn-tls, defaultMode: 0440}
+          secret: {secretName: "firn-tls", defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 20Gi}
+          requests: {storage: "20Gi"}

@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import tarfile
+from collections import Counter
 
 import pytest
 import yaml
@@ -159,6 +160,28 @@ def test_two_releases_share_no_name_and_no_pod(render):
     assert not first.keys() & second.keys()
     assert first["Service", "firn"]["selector"] != second["Service", "other"]["selector"]
     assert second["Certificate", "other-tls"]["dnsNames"] == ["*.other.db.svc.example.org"]
+
+
+@pytest.mark.parametrize("text", ["no", "y", "true", "null", "1e3", "010", "1.5", "0x1f", "2027-01-05", "1e-3"])
+def test_users_text_stays_text(helm, text):
+    def scalars(name):
+        values = {**EVERYTHING, "image": name, "clusterDomain": name, "imagePullSecrets": [{"name": name}],
+                  "nodeSelector": {name: name}, "tolerations": [{"key": name}], "volume": {"storageClass": name},
+                  "monitoring": {"enabled": True, "labels": {name: name}},
+                  "bucket": dict.fromkeys(EVERYTHING["bucket"], name)}
+        done = helm("template", name, CHART, "--namespace", name, values=values)
+        assert done.returncode == 0, done.stderr
+        return [token for token in yaml.scan(done.stdout, yaml.CSafeLoader) if isinstance(token, yaml.ScalarToken)]
+
+    # Parsers disagree about what is a number, so this checks the quotes.
+    assert Counter((token.value, token.plain and token.value == text) for token in scalars(text)) == Counter(
+        (token.value.replace("zzz", text), token.plain and token.value == text) for token in scalars("zzz"))
+
+
+def test_settings_stay_one_argument_each(render):
+    text = "a: b # c\n- 'd' \"e\" \\ é" + " long" * 30
+    servers = render({"settings": {"name": text}, "archive": {"url": f"s3://b/{text}"}})["StatefulSet", "firn"]
+    assert {f"--name={text}", f"--archive=s3://b/{text}"} <= set(container_of(servers)["args"])
 
 
 def test_runbook_deletes_only_in_the_release_of_the_chosen_pod(render):

@@ -46,14 +46,14 @@ args:
 {{- end }}
   {{- include "firn.fixedFlags" . | nindent 2 }}
   {{- with .Values.archive.url }}
-  - {{ print "--archive=" . | toYaml }}
+  - {{ print "--archive=" . | quote }}
   {{- end }}
   {{- if .Values.monitoring.etcd }}
   - --etcd-metrics-listen=http://[::]:2381
   {{- end }}
   {{- range $name, $value := .Values.settings }}
   {{- /* Helm would print a large number with an exponent. */}}
-  - {{ printf "--%s=%s" $name (ternary $value (toJson $value) (kindIs "string" $value)) | toYaml }}
+  - {{ printf "--%s=%s" $name (ternary $value (toJson $value) (kindIs "string" $value)) | quote }}
   {{- end }}
 {{- end }}
 

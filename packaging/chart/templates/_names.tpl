@@ -5,7 +5,7 @@ The only label of the servers. Kubernetes cannot change the selector of a Statef
 kubernetes.yaml was released with this one.
 */}}
 {{- define "firn.labels" -}}
-{app.kubernetes.io/name: {{ .Release.Name }}}
+{app.kubernetes.io/name: {{ quote .Release.Name }}}
 {{- end }}
 
 {{- define "firn.domain" -}}

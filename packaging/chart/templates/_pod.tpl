@@ -23,7 +23,8 @@ securityContext:
 {{- end }}
 
 {{- define "firn.container" -}}
-image: {{ .Values.image }}
+{{- /* toYaml quotes only where it must, and users of kubernetes.yaml replace "image: firn" with sed. */ -}}
+image: {{ toYaml .Values.image }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -61,7 +62,7 @@ envFrom:
 {{/* Takes the name of the Secret with the pod's certificate as "tls", and the values as "Values". */}}
 {{- define "firn.secretVolumes" -}}
 - name: tls
-  secret: {secretName: {{ .tls }}, defaultMode: 0440}
+  secret: {secretName: {{ quote .tls }}, defaultMode: 0440}
 {{- with .Values.bucket.keySecret }}
 - name: key
   secret: {secretName: {{ quote . }}, defaultMode: 0440}

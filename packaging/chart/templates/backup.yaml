@@ -3,7 +3,7 @@
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ .Release.Name }}-backup
+  name: {{ print .Release.Name "-backup" | quote }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
   timeZone: Etc/UTC
@@ -15,7 +15,7 @@ spec:
       template:
         metadata:
           # With the servers' label, the Service and the disruption budget would count this pod.
-          labels: {app.kubernetes.io/name: {{ .Release.Name }}-backup}
+          labels: {app.kubernetes.io/name: {{ print .Release.Name "-backup" | quote }}}
         spec:
           {{- include "firn.pod" . | nindent 10 }}
           restartPolicy: Never

@@ -7,19 +7,19 @@
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
-  name: {{ $name }}-self-signed
+  name: {{ print $name "-self-signed" | quote }}
 spec:
   selfSigned: {}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $name }}-ca
+  name: {{ print $name "-ca" | quote }}
 spec:
-  secretName: {{ $name }}-ca
-  issuerRef: {name: {{ $name }}-self-signed}
+  secretName: {{ print $name "-ca" | quote }}
+  issuerRef: {name: {{ print $name "-self-signed" | quote }}}
   isCA: true
-  commonName: {{ $name }}-ca
+  commonName: {{ print $name "-ca" | quote }}
   duration: 87600h
   # With a new key, the renewed CA would reject the certificates that are in use.
   privateKey: {algorithm: ECDSA, rotationPolicy: Never}
@@ -27,17 +27,17 @@ spec:
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
-  name: {{ $name }}-ca
+  name: {{ print $name "-ca" | quote }}
 spec:
-  ca: {secretName: {{ $name }}-ca}
+  ca: {secretName: {{ print $name "-ca" | quote }}}
 {{- end }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $name }}-tls
+  name: {{ print $name "-tls" | quote }}
 spec:
-  secretName: {{ $name }}-tls
+  secretName: {{ print $name "-tls" | quote }}
   issuerRef: {{ toJson $issuer }}
   commonName: firn-node
   dnsNames: ["*.{{ include "firn.domain" . }}"]
@@ -49,9 +49,9 @@ spec:
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $name }}-root
+  name: {{ print $name "-root" | quote }}
 spec:
-  secretName: {{ $name }}-root
+  secretName: {{ print $name "-root" | quote }}
   issuerRef: {{ toJson $issuer }}
   commonName: root
   usages: [digital signature, client auth]

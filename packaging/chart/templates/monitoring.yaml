@@ -13,7 +13,7 @@ Each file in alerts/ is a link to docs/monitoring, and has a Prometheus job of i
 apiVersion: monitoring.coreos.com/v1alpha1
 kind: ScrapeConfig
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ quote .Release.Name }}
   labels: {{ toJson .Values.monitoring.labels }}
 spec:
   scrapeInterval: 10s
@@ -56,7 +56,7 @@ rule gets the labels of this release, and so does each alert.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ quote .Release.Name }}
   labels: {{ toJson .Values.monitoring.labels }}
 spec:
   groups: {{- toYaml $groups | nindent 4 }}

@@ -2,9 +2,9 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ quote .Release.Name }}
 spec:
-  serviceName: {{ .Release.Name }}
+  serviceName: {{ quote .Release.Name }}
   replicas: {{ .Values.replicas }}
   # The first pod cannot become ready until a second one runs.
   podManagementPolicy: Parallel
@@ -78,4 +78,4 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: {storage: {{ .Values.volume.size }}}
+          requests: {storage: {{ quote .Values.volume.size }}}
