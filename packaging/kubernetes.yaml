@@ -51,7 +51,7 @@ spec:
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      # A graceful shutdown takes at most --drain (10 seconds) plus 20 seconds.
+      # A graceful shutdown takes at most --drain (10 seconds by default) plus 20 seconds.
       terminationGracePeriodSeconds: 40
       affinity:
         podAntiAffinity:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What Helm makes of the chart, without Kubernetes. GOLDEN_REWRITE=1 updates packaging/kubernetes.yaml."""
 import json
+import math
 import os
 import re
 import subprocess
@@ -119,6 +120,8 @@ def test_schema_has_every_value():
     ({"settings": {"archive": "s3://b"}}, "use the value archive.url"),
     ({"settings": {"data": "/tmp"}}, "settings.data is set by the chart"),
     ({"settings": {"archive-retention": "1d"}}, "set archive.url"),
+    ({"settings": {"drain": 30}}, "not a duration"),
+    ({"settings": {"drain": "1m30"}}, "not a duration"),
     ({"settings": {"--memory": "1GiB"}}, "--memory")])
 def test_wrong_values_are_refused(helm, values, message):
     done = helm("template", "firn", CHART, values=values)
@@ -141,6 +144,15 @@ def test_without_bootstrap_a_server_gets_its_settings_and_only_the_other_pods(re
     for name, value in {"join": ",".join(f"firn-{number}.test:7101" for number in others), "scans-max": "2000000",
                         "reflection": "false", "memory": "1GiB", "archive": EVERYTHING["archive"]["url"]}.items():
         assert re.search(rf'(?m)^{name}\b\W+{re.escape(value)}"?\s', shown), shown
+
+
+@pytest.mark.parametrize("drain", ["0s", "250ms", "2m", "1m30s", "1.5h", "1e2s", "2 mins 5 seconds", "3w 1 day", "2500000µs"])
+def test_pod_has_time_for_the_drain_and_the_rest_of_its_shutdown(render, drain):
+    shown = subprocess.check_output([PROGRAM, "config", "show", "--drain", drain], text=True)
+    count, unit = re.search(r"(?m)^drain\W+(\d+)(\w+)", shown).groups()
+    seconds = math.ceil(int(count) * {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000}[unit] / 1000)
+    pod = render({"settings": {"drain": drain}})["StatefulSet", "firn"]["template"]["spec"]
+    assert pod["terminationGracePeriodSeconds"] == seconds + 30
 
 
 def test_backup_job_fails_if_the_backup_or_its_check_fails(render, tmp_path):

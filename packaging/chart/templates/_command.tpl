@@ -57,6 +57,25 @@ args:
   {{- end }}
 {{- end }}
 
+{{/* The setting drain, rounded up. Helm's own functions accept only some of Firn's durations. */}}
+{{- define "firn.drainSeconds" -}}
+{{- $drain := dig "drain" "10s" .Values.settings | toString }}
+{{- $units := dict "w|weeks?" 604800 "d|days?" 86400 "h|hrs?|hours?" 3600 "m|mins?|minutes?" 60 "s|secs?|seconds?" 1 "ms" 1e-3 "us|µs" 1e-6 "ns" 1e-9 }}
+{{- $number := `(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?` }}
+{{- if not (regexMatch (printf "^(%s *(%s) *)+$" $number (keys $units | join "|")) $drain) }}
+  {{- fail (printf "settings.drain is %q, which is not a duration: write one such as 30s or 1m30s" $drain) }}
+{{- end }}
+{{- $seconds := 0 }}
+{{- range $term := regexFindAll (print $number " *[a-zµ]+") $drain -1 }}
+  {{- range $names, $factor := $units }}
+    {{- if regexMatch (printf "^%s *(%s)$" $number $names) $term }}
+      {{- $seconds = regexFind $number $term | mulf $factor | addf $seconds }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- ceil $seconds | int64 }}
+{{- end }}
+
 {{- define "firn.idle" -}}
 # The first process of a container ignores SIGTERM unless it has a handler.
 command: [sh, -c, "trap 'exit 0' TERM; echo 'maintenance: no server runs'; tail -f /dev/null & wait"]

@@ -16,8 +16,8 @@ spec:
       labels: {{ include "firn.labels" . }}
     spec:
       {{- include "firn.pod" . | nindent 6 }}
-      # A graceful shutdown takes at most --drain (10 seconds) plus 20 seconds.
-      terminationGracePeriodSeconds: 40
+      # A graceful shutdown takes at most --drain (10 seconds by default) plus 20 seconds.
+      terminationGracePeriodSeconds: {{ include "firn.drainSeconds" . | add 30 }}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
