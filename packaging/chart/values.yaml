@@ -15,6 +15,9 @@ bootstrap: true
 # Start the pods without their servers, so that you can restore or recover their volumes.
 # See docs/server/kubernetes-recovery.md.
 maintenance: false
+# Upgrade even though so many pods are down that restarting another one stops the cluster. Pass this
+# with --set, so that it applies only once.
+allowQuorumLoss: false
 
 # Settings of `firn serve`, from docs/reference/settings.md.
 settings:

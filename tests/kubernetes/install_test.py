@@ -152,3 +152,37 @@ def test_members_are_spread_added_and_removed(kubernetes):
     kubernetes.follow(INSTALL, "Install the chart")
     kubernetes.run("kubectl -n db delete pvc data-firn-3")
     assert (kubernetes.await_voters(), kubernetes.data()) == before
+
+
+def test_upgrade_is_refused_if_it_would_lose_the_quorum(kubernetes):
+    def stop(pod):
+        kubernetes.hold(pod)
+        kubernetes.run(f"kubectl -n db delete pod {pod} --wait=false")
+
+    def generation():
+        return kubernetes.get("statefulset firn")["metadata"]["generation"]
+
+    kubernetes.follow(INSTALL, "Choose the values", *OWN_CA, "Install the chart")
+    kubernetes.connect_as_root()
+    kubernetes.await_voters()
+    kubernetes.run("sed -i 's/memory: 1GiB/&, drain: 1m/' values.yaml")
+    upgrade, before = "helm upgrade firn release/firn-*-chart.tgz -n db -f values.yaml", generation()
+
+    stop("firn-0")
+    for flags in "", "--set replicas=5":
+        assert "these pods are not ready: firn-0." in kubernetes.refusal(f"{upgrade} {flags}")
+    assert generation() == before
+    kubernetes.run("firn put still serving --timeout 60")
+    for flags in "--set allowQuorumLoss=true", "--set maintenance=true,bootstrap=false":
+        kubernetes.run(f"{upgrade} {flags} --dry-run=server")
+    kubernetes.until(lambda: kubernetes.get("statefulset firn")["status"].get("readyReplicas") == 2, "firn-0 is down")
+    kubernetes.release("firn-0")
+    kubernetes.run("kubectl -n db rollout status statefulset firn")
+
+    # A bad change stops at the last pod, and the next upgrade must be able to undo it.
+    stop("firn-2")
+    kubernetes.run(upgrade)
+    kubernetes.release("firn-2")
+    kubernetes.follow(INSTALL, "Change a value")
+    assert {kubernetes.get(f"pod {pod}")["spec"]["terminationGracePeriodSeconds"] for pod in PODS} == {90}
+    assert kubernetes.run("firn get still") == "serving\n"

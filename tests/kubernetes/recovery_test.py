@@ -110,13 +110,8 @@ def test_survivor_is_recovered_after_two_worker_nodes_are_lost(kubernetes):
     kubernetes.follow(INSTALL, "Grow the volumes")
     assert kubernetes.pod_ids() == pods
     kubernetes.run("kubectl -n db rollout status statefulset firn")
-    kubernetes.follow(INSTALL, "Change a value")
     kubernetes.run("pod=firn-1")
-    kubernetes.hold("firn-1")
     kubernetes.follow(RECOVERY, "Replace a lost volume")
-    kubernetes.until(lambda: kubernetes.get("statefulset firn")["status"].get("readyReplicas") == 2, "firn-1 is down")
-    assert "upgraded" not in kubernetes.refusal(sections(INSTALL)["Change a value"])
-    kubernetes.release("firn-1")
     kubernetes.shell.await_success("firn members | grep -E '^ *4 +voter'")
     assert (kubernetes.await_voters(), kubernetes.data()) == (old_cluster, data)
     assert {claim["spec"]["resources"]["requests"]["storage"] for claim in kubernetes.get("pvc")["items"]} == {"40Gi"}
