@@ -266,14 +266,40 @@ def test_the_key_chooses_the_signer_among_several_authorities() -> None:
     verify("new.pem")
 
 
-def test_an_intermediate_authority_is_sent_with_its_certificates() -> None:
+def issue_intermediate(days: int, root_days: int) -> None:
     usage = "-addext keyUsage=critical,keyCertSign"
-    openssl(f"{REQUEST} {EC} -keyout root.key -out root.pem -subj /CN=root -days 400 {usage}")
-    openssl(f"{REQUEST} {EC} -keyout ca.key -out ca.pem -subj /CN=middle -days 900 {usage} -CA root.pem -CAkey root.key")
+    openssl(f"{REQUEST} {EC} -keyout root.key -out root.pem -subj /CN=root -days {root_days} {usage}")
+    openssl(f"{REQUEST} {EC} -keyout ca.key -out ca.pem -subj /CN=middle -days {days} {usage} -CA root.pem -CAkey root.key")
     pathlib.Path("ca.pem").write_bytes(files()["ca.pem"] + files()["root.pem"])
+
+
+def test_an_intermediate_authority_is_sent_with_its_certificates() -> None:
+    issue_intermediate(900, root_days=400)
     cert("node node --host a.db.example.org")
     cert("client app")
     assert len(cert("renew node").splitlines()) == 2
     verify("root.pem")
     assert "--days 399" in refusal("renew node --days 500")
     assert "intermediate" in refusal("renew --new-key ca")
+
+
+@pytest.mark.parametrize("days", [30, 900])
+def test_a_renewed_intermediate_authority_keeps_its_lifetime_and_its_root(days: int) -> None:
+    issue_intermediate(days, root_days=2000)
+    cert("node node --host a.db.example.org --days 20")
+    cert("client app --days 20")
+    for _ in range(2):
+        cert("renew --ca root ca")
+        assert days_left("ca.pem") == days
+    assert files()["ca.pem"].endswith(files()["root.pem"])
+    verify()
+    assert "raise --days" in refusal("renew --ca root ca --days 10")
+    cert("renew --ca root ca --days 1000")
+    assert days_left("ca.pem") == 1000
+
+
+def test_a_renewed_intermediate_authority_does_not_outlive_its_issuer() -> None:
+    issue_intermediate(900, root_days=400)
+    assert "or pass --days 399\n" in refusal("renew --ca root ca")
+    cert("renew --ca root ca --days 399")
+    assert days_left("ca.pem") == 399

@@ -216,8 +216,10 @@ CAs, the CA's key chooses which one signs. Running nodes use the new files withi
 Never renew a revoked certificate without --new-key: the renewed one is not revoked.)");
   const auto& files = renew.Required<std::vector<std::string>>("FILE", "Certificates to renew");
   const auto& ca = CaOption(renew);
-  const auto& days =
-      DaysOption(renew, "Lifetime from now; by default 365, or 3650 for a root CA", {});
+  const auto& days = DaysOption(
+      renew,
+      "Lifetime from now; by default 365, 3650 for a root CA, and as before for an intermediate CA",
+      {});
   const bool& has_new_key = renew.Flag("--new-key", "Also replace each key with a new one");
   renew.Run([&]() -> Result<int> {
     FIRN_TRY_ASSIGN(AuthorityFiles authority, AuthorityFiles::Load(ca));

@@ -3,6 +3,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -64,6 +65,29 @@ Result<void> CheckKeptKey(const CertificatePaths& paths, const std::string& pem)
                    ": pass --new-key to replace both");
   }
   return {};
+}
+
+// The owner of the issuer chose an intermediate's lifetime: a longer one would extend the trust in
+// its key, and its certificates could outlive a shorter one.
+std::chrono::days DefaultLifetime(const net::CertificateSummary& old) {
+  if (old.is_self_signed) {
+    return kAuthorityLifetime;
+  }
+  if (old.is_authority) {
+    return std::max(std::chrono::floor<std::chrono::days>(old.lifetime), std::chrono::days(1));
+  }
+  return kCertificateLifetime;
+}
+
+Error WouldShorten(const CertificatePaths& authority, std::chrono::seconds expiry) {
+  return Refused("the CA " + authority.certificate + " is valid until " + text::Timestamp(expiry) +
+                 ", and its certificates could outlive a shorter one: raise --days");
+}
+
+// Returns what follows the first certificate.
+std::string IssuersIn(const std::string& pem) {
+  const std::size_t next = pem.find("-----BEGIN", pem.find("-----END CERTIFICATE-----"));
+  return next == std::string::npos ? "" : pem.substr(next);
 }
 
 }  // namespace
@@ -158,28 +182,38 @@ Result<void> AuthorityFiles::Renew(const CertificatePaths& paths,
                                    std::optional<std::chrono::days> lifetime, net::RenewedKey key) {
   FIRN_TRY_ASSIGN(const std::string pem, ReadWholeFile(*PosixFileSystem(), paths.certificate));
   FIRN_TRY_ASSIGN(const auto summaries, Summarize(paths.certificate, pem));
+  const net::CertificateSummary& old = summaries.front();
   if (pem.find("PRIVATE KEY-----") != std::string::npos) {
     return Refused(paths.certificate +
                    " also holds a key, which a renewal would lose: move it to " + paths.key);
   }
   // Otherwise anyone who can write the file could have any name signed.
   if (!net::IsSignedByAny(pem, pem_)) {
-    return Refused(paths.certificate + " was issued by \"" + Printable(summaries.front().issuer) +
+    return Refused(paths.certificate + " was issued by \"" + Printable(old.issuer) +
                    "\", which is not in " + paths_.certificate + ": name its CA with --ca");
   }
-  if (summaries.front().is_self_signed) {
-    return RenewRoot(paths, pem, lifetime.value_or(kAuthorityLifetime), key);
+  const std::chrono::days days = lifetime.value_or(DefaultLifetime(old));
+  if (old.is_self_signed) {
+    return RenewRoot(paths, pem, days, key);
   }
   if (net::KeyMatchesCertificate({.certificate = pem, .key = authority_.signer.key})) {
     return Refused(paths.certificate + " is an intermediate CA: name its issuer with --ca");
   }
-  const net::Validity validity{.hours = lifetime.value_or(kCertificateLifetime)};
-  FIRN_TRY(CheckOutlives(validity.hours));
+  FIRN_TRY(CheckOutlives(days));
   if (key == net::RenewedKey::kSame) {
+    // The longest lifetime that the issuer allows must pass, because CheckOutlives suggests it.
+    const auto end = MonotonicClock().UnixNow() + days;
+    if (old.is_authority && end < old.expiry && end + std::chrono::days(1) <= authority_.expiry) {
+      return WouldShorten(paths, old.expiry);
+    }
     FIRN_TRY(CheckKeptKey(paths, pem));
   }
-  FIRN_TRY_ASSIGN(net::PemPair pair, net::RenewCertificate(authority_.signer, pem, validity, key));
-  pair.certificate += authority_.intermediates;
+  FIRN_TRY_ASSIGN(net::PemPair pair,
+                  net::RenewCertificate(authority_.signer, pem, {.hours = days}, key));
+  // Clients may trust an intermediate's file, so that file keeps its root.
+  const std::string issuers = old.is_authority ? IssuersIn(pem) : "";
+  pair.certificate +=
+      net::IsSignedByAny(pair.certificate, issuers) ? issuers : authority_.intermediates;
   return ReplacePair(paths, pair);
 }
 
@@ -197,9 +231,7 @@ Result<void> AuthorityFiles::RenewRoot(const CertificatePaths& paths, const std:
                    ": renew a file with only one CA, and name it with --ca");
   }
   if (MonotonicClock().UnixNow() + lifetime < authority_.expiry) {
-    return Refused("the CA " + paths.certificate + " is valid until " +
-                   text::Timestamp(authority_.expiry) +
-                   ", and its certificates could outlive a shorter one: raise --days");
+    return WouldShorten(paths, authority_.expiry);
   }
   FIRN_TRY_ASSIGN(const net::PemPair pair,
                   net::RenewCertificate(authority_.signer, pem, {.hours = lifetime}, key));

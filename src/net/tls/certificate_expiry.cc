@@ -23,16 +23,6 @@ struct Candidate {
   bool is_trusted = false;
 };
 
-std::chrono::seconds LifetimeOf(const X509& certificate) {
-  int days = 0;
-  int seconds = 0;
-  if (ASN1_TIME_diff(&days, &seconds, X509_get0_notBefore(&certificate),
-                     X509_get0_notAfter(&certificate)) != 1) {
-    ERR_clear_error();
-  }
-  return std::chrono::days(days) + std::chrono::seconds(seconds);
-}
-
 void AddCandidates(const std::string& file, const std::string& pem, bool is_trusted,
                    std::vector<Candidate>& candidates) {
   for (openssl::Certificate& each : openssl::ReadCertificates(pem)) {
@@ -67,6 +57,16 @@ std::chrono::seconds ExpiryOf(const X509& certificate) {
     return {};  // Verifiers reject a malformed time.
   }
   return std::chrono::seconds(::timegm(&fields));
+}
+
+std::chrono::seconds LifetimeOf(const X509& certificate) {
+  int days = 0;
+  int seconds = 0;
+  if (ASN1_TIME_diff(&days, &seconds, X509_get0_notBefore(&certificate),
+                     X509_get0_notAfter(&certificate)) != 1) {
+    ERR_clear_error();
+  }
+  return std::chrono::days(days) + std::chrono::seconds(seconds);
 }
 
 std::optional<CertificateExpiry> FirstExpiry(const TlsFiles& files, const TlsContents& contents) {

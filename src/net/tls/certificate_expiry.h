@@ -17,6 +17,8 @@ namespace firn::net {
 
 // Since the Unix epoch.
 std::chrono::seconds ExpiryOf(const x509_st& certificate);
+// From the start of its validity to its expiry.
+std::chrono::seconds LifetimeOf(const x509_st& certificate);
 
 // Returns the earliest of three expiries: that of the port's certificate, that of its issuers, and
 // that of the last trusted authority. Any other authority may expire without effect, as an old one

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "net/tls/certificate_summary.h"
 
+#include <openssl/x509v3.h>
+
 #include <algorithm>
 
 #include "net/tls/certificate_expiry.h"
@@ -16,6 +18,8 @@ std::vector<CertificateSummary> SummarizeCertificates(const std::string& pem) {
                          .issuer = IssuerNameOf(*each),
                          .hosts = HostsOf(*each),
                          .expiry = ExpiryOf(*each),
+                         .lifetime = LifetimeOf(*each),
+                         .is_authority = X509_check_ca(each.get()) != 0,
                          .is_self_signed = openssl::IsSignedBy(*each, *each)});
   }
   return summaries;

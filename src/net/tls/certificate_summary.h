@@ -15,6 +15,8 @@ struct CertificateSummary {
   std::string issuer;
   std::vector<std::string> hosts;  // Host names, then IP addresses.
   std::chrono::seconds expiry{};   // Since the Unix epoch.
+  std::chrono::seconds lifetime{};
+  bool is_authority = false;
   bool is_self_signed = false;
 };
 
