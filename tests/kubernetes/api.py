@@ -6,6 +6,7 @@ import http.client
 import json
 import pathlib
 import ssl
+import time
 
 POLL_SECONDS = 0.5
 _TLS = ssl.create_default_context(cafile="certs/ca.pem")
@@ -21,6 +22,9 @@ def call(method, path, body=None):
             "Content-Type": kind if method == "PATCH" else "application/json"})
         response = server.getresponse()
         answer = json.load(response)
+    if response.status == 429:  # Such as while the cache of a new kind of object fills.
+        time.sleep(int(response.getheader("Retry-After", "1")))
+        return call(method, path, body)
     is_replaced = response.status == 422 and "metadata.uid" in answer["message"]
     if response.status in (404, 409) or is_replaced:
         return None
