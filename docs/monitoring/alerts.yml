@@ -261,6 +261,15 @@ groups:
             Stop the other process that runs with a copy of this member's data, and then restart the
             node. A single node needs the setting `archive-take-over` for that one start. See
             docs/reference/archive-errors.md
+      - alert: FirnArchiveMemberDown
+        expr: max by (job) (firn_problem{problem="archive_member_down"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Archiving has stopped: no member with an archive responds"
+          description: >-
+            A restore would lack all newer writes. `firn status` names the member. Start it, or give
+            another member the setting `archive`. See docs/archive/setup.md
       - alert: FirnArchiveFailing
         expr: >-
           firn_problem{problem="archive_failing"} == 1

@@ -45,15 +45,11 @@ NodeReporter::~NodeReporter() {
 }
 
 ClusterObserver::Setup NodeReporter::ObserverSetup() const {
-  ClusterObserver::Setup setup{.scheduler = scheduler_,
-                               .clock = clock_,
-                               .report = [this] { return ReportWithoutTables(); },
-                               .ask = nullptr,
-                               .log = {config_.data, DescriptorLimit}};
-  if (!config_.http_listen.empty()) {
-    setup.ask = [this](const MemberStatus& member) { return AskForSummary(member); };
-  }
-  return setup;
+  return {.scheduler = scheduler_,
+          .clock = clock_,
+          .report = [this] { return ReportWithoutTables(); },
+          .ask = [this](const MemberStatus& member) { return AskForSummary(member); },
+          .log = {config_.data, DescriptorLimit}};
 }
 
 KeyspaceMetrics::Setup NodeReporter::KeyspaceMetricsSetup() const {
@@ -227,6 +223,7 @@ NodeReport NodeReporter::ReportOfServingNode() const {
           .engine = engine->GetStatistics(),
           .disk = DiskUsageOf(config_.data),
           .archive = std::move(archive),
+          .has_archive = observer_.survey().HasArchive(),
           .activity = activity_.Get(ActivityTotals()),
           .peers = runtime().peers.Statistics(),
           .rpc = {.calls = measured_.counts.All(),

@@ -477,6 +477,19 @@ def test_an_outage_of_the_archive_lasts(site):
                    "FirnArchiveUnproved")
 
 
+def test_the_only_member_with_an_archive_stops(site):
+    leader, _, archiver = site.trio(lambda number: {"archive": site.directory / "bucket"} if number == 2
+                                    else {})
+    archiver.await_archived()
+    until(lambda: [bool(each["archive"]) for each in json.loads(fetch(
+        leader.addresses["http"], "/api/v1/cluster"))["members"] if "uptime_seconds" in each]
+          == [False, False, True], "the members' summaries", leader)
+    archiver.kill()
+    site.shows(leader, "archive_member_down", "start node 3", "FirnArchiveMemberDown", "FirnNodeDown")
+    archiver.start()
+    site.is_healthy(leader)
+
+
 def test_the_archive_loses_objects(site):
     archive = site.directory / "bucket"
     node = site.single(archive)

@@ -109,7 +109,8 @@ def test_each_lasting_problem_fires_one_alert_of_its_severity(tmp_path):
 
 def test_a_start_a_catch_up_and_a_burst_fire_no_alert(tmp_path):
     brief = ("starting", "draining", "member_down", "member_catching_up", "member_lagging", "damaged",
-             "archive_lagging", "archive_failing", "archive_borrowing", "unsafe_bootstrap",
+             "archive_member_down", "archive_lagging", "archive_failing",
+             "archive_borrowing", "unsafe_bootstrap",
              "limit_reached", "requests_failing", "slow_disk", "slow_requests", "write_stalls")
     cases = [{problem(name): "1 1 1 0+0x20"} for name in brief]
     cases.append({problem("no_leader"): "1 0+0x20", "firn_raft_leader": "0 1+0x20"})

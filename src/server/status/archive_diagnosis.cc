@@ -92,4 +92,31 @@ std::vector<HealthProblem> DiagnoseArchive(const MemberArchiveStatus& archive,
   return problems;
 }
 
+std::optional<HealthProblem> DiagnoseArchivingMembers(const NodeReport& report) {
+  // Without a leader, either the archive misses no write, or this node is the one that is cut off.
+  if (report.archive || report.replica.raft.leader == NodeId{}) {
+    return std::nullopt;
+  }
+  std::optional<NodeId> stopped;
+  for (const MemberStatus& member : report.replica.members) {
+    const auto known = report.has_archive.find(member.id);
+    const bool is_known = known != report.has_archive.end();
+    if (member.id == report.identity.node || (is_known && !known->second)) {
+      continue;
+    }
+    if (report.activity.ReplicationOf(member.id) != Replication::kUnreachable) {
+      return std::nullopt;  // It archives, or it may.
+    }
+    if (is_known) {
+      stopped = member.id;
+    }
+  }
+  if (!stopped) {
+    return std::nullopt;
+  }
+  return HealthProblem{
+      kArchiveMemberDown, "archiving has stopped: no member with an archive responds",
+      "start " + NodeLabel(*stopped) + "; until then a restore lacks all newer writes"};
+}
+
 }  // namespace firn::server

@@ -24,9 +24,7 @@ void ClusterObserver::Observe() {
     const MutexLock lock(published_->mutex);
     published_->summary = std::move(summary);
   }
-  if (setup_.ask) {
-    survey_.Poll(report);
-  }
+  survey_.Poll(report);
   std::vector<NodeEvent> events;
   {
     const MutexLock lock(mutex_);

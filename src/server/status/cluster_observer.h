@@ -24,9 +24,8 @@ class ClusterObserver {
   struct Setup {
     Scheduler& scheduler;
     const Clock& clock;
-    std::function<NodeReport()> report;  // Needs no tables.
-    // See MemberSurvey. Null if the node has no page, and therefore needs no survey.
-    std::function<Result<MemberSummary>(const MemberStatus&)> ask;
+    std::function<NodeReport()> report;                             // Needs no tables.
+    std::function<Result<MemberSummary>(const MemberStatus&)> ask;  // See MemberSurvey.
     ConditionLog log;
   };
   explicit ClusterObserver(const Setup& setup);
@@ -36,6 +35,7 @@ class ClusterObserver {
   // See ConditionDetector::NoteStatus. Calls must not overlap.
   void NoteStatus(const ReplicaStatus& status) FIRN_EXCLUDES(mutex_);
   ClusterReport Report() FIRN_EXCLUDES(mutex_);
+  const MemberSurvey& survey() const { return survey_; }
   // Returns a quick function for this node's encoded summary. It may outlive the observer.
   std::function<std::string()> SummarySource() const;
 

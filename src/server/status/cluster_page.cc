@@ -3,9 +3,9 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 #include <vector>
 
+#include "server/status/health_diagnosis.h"
 #include "server/status/page_json.h"
 
 namespace firn::server {
@@ -126,32 +126,17 @@ JsonObject MemberJson(const MemberView& view, NodeId leader) {
   return json;
 }
 
-std::optional<ShownProblem> ArchiveOutage(const std::vector<MemberView>& views) {
-  const MemberView* archiver = nullptr;
-  for (const MemberView& view : views) {
-    const bool is_known = view.last != nullptr && view.last->reports_archive;
-    const bool archives = is_known && view.last->archive;
-    if (!view.is_down() && (archives || !is_known)) {
-      return std::nullopt;
-    }
-    archiver = archives ? &view : archiver;
-  }
-  if (archiver == nullptr) {
-    return std::nullopt;
-  }
-  return ShownProblem{
-      "degraded", "archiving has stopped: no member with an archive responds",
-      "start " + NodeLabel(archiver->member.id) + "; until then a restore lacks all newer writes"};
-}
-
 // This node's problems come first. Those of the others only degrade its verdict.
-std::vector<ShownProblem> ClusterProblems(const std::vector<MemberView>& views,
+std::vector<ShownProblem> ClusterProblems(NodeReport node, const std::vector<MemberView>& views,
                                           const MemberSummary& own) {
-  std::vector<ShownProblem> problems = own.problems;
+  for (const MemberView& view : views) {  // A follower's page also shows what the leader sees.
+    node.activity.members[view.member.id] = view.replication;
+  }
+  std::vector<ShownProblem> problems;
+  for (const HealthProblem& problem : DiagnoseHealth(node)) {
+    problems.push_back(Show(problem));
+  }
   for (const MemberView& view : views) {
-    if (const auto problem = ReplicationProblem(view.member, view.replication)) {
-      problems.push_back(Show(*problem));
-    }
     if (view.current == nullptr || view.current == &own) {
       continue;
     }
@@ -163,9 +148,6 @@ std::vector<ShownProblem> ClusterProblems(const std::vector<MemberView>& views,
                             problem.next_step});
       }
     }
-  }
-  if (std::optional<ShownProblem> outage = ArchiveOutage(views)) {
-    problems.push_back(*std::move(outage));
   }
   return problems;
 }
@@ -196,7 +178,7 @@ std::string RenderCluster(const ClusterReport& report) {
                    {"leader", id_or_null(leader)},
                    {"level", node.cluster_level},
                    {"supported_level", kClusterLevel},
-                   {"health", HealthJson(ClusterProblems(views, own))},
+                   {"health", HealthJson(ClusterProblems(node, views, own))},
                    {"members", members},
                    {"events", events}});
 }

@@ -74,11 +74,8 @@ TEST_F(ClusterPageTest, DeadMemberIsNamedByAddressAndHasNoLagUnderANewLeader) {
   EXPECT_EQ(Page()["members"][2]["lag"], 62);
 }
 
-TEST_F(ClusterPageTest, ArchivingStopsWithTheLastMemberThatArchives) {
-  const auto says_so = [this] { return Page().dump().find("has stopped") != std::string::npos; };
+TEST_F(ClusterPageTest, DeadMemberKeepsOnlyTheUrlOfItsArchive) {
   report_.node.archive.reset();
-  NodeReport leader = ReportOf({1});
-  Hear(leader);
   Hear(ReportOf(kThird));
   EXPECT_TRUE(Page()["members"][1]["archive"].is_null());
   EXPECT_EQ(Page()["members"][2]["archive"]["lag_seconds"], 0.25);
@@ -86,12 +83,6 @@ TEST_F(ClusterPageTest, ArchivingStopsWithTheLastMemberThatArchives) {
   report_.node.activity.members[kThird] = Replication::kUnreachable;
   EXPECT_EQ(Page()["members"][2]["archive"].dump(),
             R"({"state":"unreachable","url":"s3://bucket/firn"})");
-  EXPECT_FALSE(says_so());
-  leader.archive.reset();
-  Hear(leader);
-  EXPECT_TRUE(says_so());
-  report_.others[{1}].summary.reports_archive = false;
-  EXPECT_FALSE(says_so());
 }
 
 TEST_F(ClusterPageTest, ProblemOfAnotherMemberDegradesTheVerdictWhileItIsFresh) {

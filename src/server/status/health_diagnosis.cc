@@ -59,8 +59,6 @@ std::optional<HealthProblem> WriteProblem(const ReplicaStatus& status) {
   return HealthProblem{kStarting, reason, "follow its progress with `firn members`"};
 }
 
-}  // namespace
-
 std::optional<HealthProblem> ReplicationProblem(const MemberStatus& member, Replication state) {
   const auto problem = [&member](ProblemKind kind, const char* reason,
                                  const std::string& next_step) {
@@ -85,8 +83,11 @@ std::optional<HealthProblem> ReplicationProblem(const MemberStatus& member, Repl
   return std::nullopt;
 }
 
+}  // namespace
+
 bool IsAboutPeer(ProblemKind kind) {
-  return kind == kMemberDown || kind == kMemberCatchingUp || kind == kMemberLagging;
+  return kind == kMemberDown || kind == kMemberCatchingUp || kind == kMemberLagging ||
+         kind == kArchiveMemberDown;
 }
 
 HealthProblem StartupProblem(const std::string& why) {
@@ -202,6 +203,9 @@ void DiagnoseStorage(const NodeReport& report, Problems& problems) {
 }
 
 void DiagnoseMembers(const NodeReport& report, Problems& problems) {
+  if (std::optional<HealthProblem> problem = DiagnoseArchivingMembers(report)) {
+    problems.push_back(*std::move(problem));
+  }
   for (const MemberStatus& member : report.replica.members) {
     if (std::optional<HealthProblem> problem =
             ReplicationProblem(member, report.activity.ReplicationOf(member.id))) {

@@ -13,8 +13,7 @@
 
 namespace firn::server {
 
-std::optional<HealthProblem> ReplicationProblem(const MemberStatus& member, Replication state);
-// Whether ReplicationProblem returns this kind.
+// Whether the kind describes other members, so that several nodes may report the same problem.
 bool IsAboutPeer(ProblemKind kind);
 HealthProblem StartupProblem(const std::string& why);
 // The damage that the node is waiting to have repaired, if any.

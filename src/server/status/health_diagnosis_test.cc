@@ -123,6 +123,29 @@ TEST(NodeHealth, AnOldSnapshotIsAProblemOnlyAfterWrites) {
   EXPECT_TRUE(DiagnoseHealth(report).at(0).reason.starts_with("the backup has been open"));
 }
 
+TEST(NodeHealth, ArchivingStopsWithTheLastMemberThatArchives) {
+  NodeReport report = ReportOfALeader();
+  report.replica.members.push_back({.id = {3}, .member = {}, .match = {}});
+  report.has_archive = {{{2}, false}, {{3}, true}};
+  report.activity.members[{3}] = Replication::kUnreachable;
+  EXPECT_EQ(NamesIn(report), "member_down");
+  report.archive.reset();
+  EXPECT_EQ(NamesIn(report), "archive_member_down member_down");
+  EXPECT_TRUE(SummarizeMember(report).problems.empty());  // The others' pages would repeat it.
+
+  const auto names_if = [&report](std::map<NodeId, bool> has_archive) {
+    NodeReport changed = report;
+    changed.has_archive = std::move(has_archive);
+    return NamesIn(changed);
+  };
+  EXPECT_EQ(names_if({{{2}, true}, {{3}, true}}), "member_down");
+  EXPECT_EQ(names_if({{{2}, false}, {{3}, false}}), "member_down");
+  EXPECT_EQ(names_if({{{3}, true}}), "member_down");
+  EXPECT_EQ(names_if({{{2}, false}}), "member_down");
+  report.replica.raft = {.hard = {}, .leader = {}, .role = RaftRole::kPreCandidate};
+  EXPECT_EQ(NamesIn(report), "no_leader member_down");
+}
+
 TEST(NodeHealth, AnIncidentLastsForItsWindowEvenIfItsCountIsReset) {
   IncidentTracker tracker;
   NodeReport report = ReportOfALeader();

@@ -25,9 +25,9 @@ void MemberSurvey::Poll(const NodeReport& report) {
       if (report.activity.ReplicationOf(member.id) == Replication::kUnreachable) {
         entry.has_answered_since_connecting = false;
         entry.backoff = {};
-        entry.retry_at = {};
+        entry.retry_at = entry.due_at = {};
       } else if (!entry.is_calling && now >= entry.retry_at &&
-                 (now < watched_until_ || !entry.has_answered_since_connecting)) {
+                 (now < watched_until_ || now >= entry.due_at)) {
         entry.is_calling = true;
         due.push_back(member);
       }
@@ -48,6 +48,12 @@ void MemberSurvey::Ask(const MemberStatus& member) {
                           : ExponentialBackoff{kInterval, kBackoffMax}.Next(entry.backoff);
   entry.retry_at = now + entry.backoff;
   if (summary) {
+    // A member that is starting has no activity to report, and has not opened its archive yet.
+    const bool is_starting = summary->reports_archive && summary->window_ms == 0;
+    entry.due_at = is_starting ? now : now + kIdleInterval;
+    if (summary->reports_archive && !is_starting) {
+      entry.has_archive = summary->archive.has_value();
+    }
     entry.summary = *std::move(summary);
     entry.answered_at = now;
     entry.has_answered_since_connecting = true;
@@ -63,6 +69,17 @@ std::map<NodeId, SurveyedMember> MemberSurvey::Read() {
     if (entry.summary) {
       members[id] = {*entry.summary,
                      entry.has_answered_since_connecting && now - entry.answered_at <= kFreshTime};
+    }
+  }
+  return members;
+}
+
+std::map<NodeId, bool> MemberSurvey::HasArchive() const {
+  const MutexLock lock(mutex_);
+  std::map<NodeId, bool> members;
+  for (const auto& [id, entry] : entries_) {
+    if (entry.has_archive) {
+      members[id] = *entry.has_archive;
     }
   }
   return members;

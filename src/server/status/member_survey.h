@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Collects the other members' summaries in the background. It calls a member once when that
-// connects, and then once a second while anybody reads the results, however many readers there are.
-// Readers never wait for a call, and a slow member delays no other. Thread-safe.
+// Collects the other members' summaries in the background. It calls a member when that connects,
+// and then twice a minute, because a quick restart with other settings may go unnoticed. While
+// anybody reads the results, it calls once a second, however many readers there are. Readers never
+// wait for a call, and a slow member delays no other. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -39,8 +40,11 @@ class MemberSurvey {
   void Poll(const NodeReport& report) FIRN_EXCLUDES(mutex_);
   // Returns the members that have ever responded, and keeps the survey running for a while.
   std::map<NodeId, SurveyedMember> Read() FIRN_EXCLUDES(mutex_);
+  // Returns NodeReport::has_archive. Unlike Read, it causes no calls.
+  std::map<NodeId, bool> HasArchive() const FIRN_EXCLUDES(mutex_);
 
   static constexpr std::chrono::seconds kInterval{1};
+  static constexpr std::chrono::seconds kIdleInterval{30};
   static constexpr std::chrono::seconds kFreshTime{5};
   static constexpr std::chrono::seconds kWatchTime{20};  // After the last Read.
   static constexpr std::chrono::seconds kBackoffMax{32};
@@ -49,6 +53,8 @@ class MemberSurvey {
   struct Entry {
     std::optional<MemberSummary> summary;
     std::chrono::nanoseconds answered_at{0};
+    std::chrono::nanoseconds due_at{0};  // Of the next call, if there are no readers.
+    std::optional<bool> has_archive;
     bool has_answered_since_connecting = false;
     bool is_calling = false;
     // A release without peer calls logs each attempt as a refused handshake.
@@ -59,7 +65,7 @@ class MemberSurvey {
   void Ask(const MemberStatus& member) FIRN_EXCLUDES(mutex_);
 
   const Setup setup_;
-  Mutex mutex_;
+  mutable Mutex mutex_;
   std::map<NodeId, Entry> entries_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds watched_until_ FIRN_GUARDED_BY(mutex_){0};
 };

@@ -40,13 +40,14 @@ class MemberSurveyTest : public testing::Test {
                             }}};
 };
 
-TEST_F(MemberSurveyTest, CallsDoNotGrowWithReadersAndEndWithThem) {
-  EXPECT_EQ(Run(100, 0), 1U);
+TEST_F(MemberSurveyTest, CallsDoNotGrowWithReadersAndAreRareWithoutThem) {
+  EXPECT_EQ(Run(100, 0), 4U);
   EXPECT_FALSE(survey_.Read().at({2}).is_fresh);
   EXPECT_EQ(Run(10, 1), 10U);
   EXPECT_EQ(Run(10, 100), 10U);
   EXPECT_TRUE(survey_.Read().at({2}).is_fresh);
-  EXPECT_LE(Run(100, 0), 20U);
+  EXPECT_LE(Run(20, 0), 20U);
+  EXPECT_EQ(Run(90, 0), 3U);
 }
 
 TEST_F(MemberSurveyTest, HangingMemberGetsOneCallAndItsSummaryExpires) {
@@ -62,6 +63,27 @@ TEST_F(MemberSurveyTest, BacksOffFromARefusingMemberUntilItReconnects) {
   EXPECT_EQ(Run(3, 1), 0U);
   report_.activity.members.clear();
   EXPECT_EQ(Run(1, 1), 1U);
+}
+
+TEST_F(MemberSurveyTest, LearnsWhoArchivesWithoutReadersButNotFromAStartingMember) {
+  using Known = std::map<NodeId, bool>;
+  const MemberSummary starting =
+      SummarizeMember({.version = "1", .durability = "", .startup_status = "opening"});
+  NodeReport serving = ReportOfALeader();
+  serving.activity.recent.time = std::chrono::seconds(1);
+  reply_ = starting;
+  Run(1, 0);
+  EXPECT_EQ(survey_.HasArchive(), Known());
+  reply_ = SummarizeMember(serving);
+  Run(1, 0);
+  EXPECT_EQ(survey_.HasArchive(), (Known{{{2}, true}}));
+  reply_ = starting;  // The restart was too quick to make the member unreachable.
+  Run(30, 0);
+  EXPECT_EQ(survey_.HasArchive(), (Known{{{2}, true}}));
+  serving.archive.reset();
+  reply_ = SummarizeMember(serving);
+  Run(1, 0);
+  EXPECT_EQ(survey_.HasArchive(), (Known{{{2}, false}}));
 }
 
 TEST_F(MemberSurveyTest, ForgetsARemovedMember) {

@@ -91,6 +91,7 @@ struct NodeReport {
   std::vector<BlobFileInfo> blob_files{};
   std::optional<DiskUsage> disk{};
   std::optional<MemberArchiveStatus> archive{};
+  std::map<NodeId, bool> has_archive{};  // For each other member that has said so, or denied it.
   Activity activity{};
   std::optional<PeerTransportStatistics> peers{};
   RpcCounters rpc{};

@@ -28,6 +28,7 @@ ProblemRow DescribeProblem(ProblemKind kind) {
     case kCertificateExpiring: return {"certificate_expiring", kWarning};
     case kCertificateRejected: return {"certificate_rejected", kWarning};
     case kArchiveStopped: return {"archive_stopped", kCritical};
+    case kArchiveMemberDown: return {"archive_member_down", kCritical};
     case kArchiveFailing: return {"archive_failing", kWarning};
     case kArchiveUnproved: return {"archive_unproved", kCritical};
     case kArchiveLagging: return {"archive_lagging", kWarning};

@@ -31,6 +31,7 @@ enum class ProblemKind : std::uint8_t {
   kCertificateExpiring,
   kCertificateRejected,
   kArchiveStopped,
+  kArchiveMemberDown,
   kArchiveFailing,
   kArchiveUnproved,
   kArchiveLagging,
