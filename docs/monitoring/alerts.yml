@@ -2,7 +2,8 @@
 # Each description is the alert's remedy. Paths that start with docs/ are pages of Firn's manual.
 #
 # Each node judges itself, and exports the result as firn_problem. The rules decide how long a
-# problem may last. An `unless` keeps a symptom quiet while its cause has an alert.
+# problem may last. An `unless` keeps a symptom quiet while its cause has an alert. A removed
+# node is not the cause of any member's symptom.
 groups:
   - name: firn
     rules:
@@ -126,7 +127,8 @@ groups:
       - alert: FirnMemberUnreachable
         expr: >-
           max by (job) (firn_problem{problem="member_down"}) == 1
-          unless on () ALERTS{alertname=~"Firn(NodeDown|NodeNotReady|NodeFailed|NoLeader)", alertstate="firing"}
+          unless on () (ALERTS{alertname=~"Firn(NodeDown|NodeNotReady|NodeFailed|NoLeader)", alertstate="firing"}
+          unless on (instance) firn_problem{problem="not_a_member"} == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -137,7 +139,8 @@ groups:
       - alert: FirnMemberLags
         expr: >-
           max without (problem) (firn_problem{problem=~"member_lagging|member_catching_up"}) == 1
-          unless on () ALERTS{alertname="FirnNodeNotReady", alertstate="firing"}
+          unless on () (ALERTS{alertname="FirnNodeNotReady", alertstate="firing"}
+          unless on (instance) firn_problem{problem="not_a_member"} == 1)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -49,7 +49,7 @@ def by_problem() -> dict[str, str]:
     """Maps each problem to the alert that fires for it."""
     rules = re.split(r"(?m)^ +- alert: ", (FOLDER / "alerts.yml").read_text("utf-8"))[1:]
     return {problem: rule.split()[0] for rule in rules
-            for names in re.findall(r'problem=~?"(.*?)"', field(rule, "expr"))
+            for names in re.findall(r'problem=~?"(.*?)"', field(rule, "expr").split("unless")[0])
             for problem in names.split("|")}
 
 

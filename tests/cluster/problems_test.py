@@ -273,6 +273,19 @@ def test_members_stop(site):
     site.shows(leader, "no_leader", "majority", "FirnNodeDown", "FirnNoLeader")
 
 
+def test_a_removed_node_keeps_running(site):
+    leader, second, removed = site.trio()
+    learner = site.prepare("learner", tick="50ms", learner=True)
+    learner.start(join=leader.addresses["client"])
+    leader.firn("remove-member", 3)
+    until(lambda: "node 3 is" not in str(problems_of(leader)) and [
+        each["name"] for each in problems_of(removed)] == ["not_a_member"], "the removal", removed)
+    learner.kill()
+    site.shows(second, "member_down", "node 4 is not responding", "FirnMemberUnreachable",
+               "FirnNodeNotReady")
+    assert [each["name"] for each in problems_of(removed)] == ["not_a_member"]
+
+
 def test_a_member_is_slow_to_join(site):
     leader = site.single()
     leader.put(noise(100, 1000))

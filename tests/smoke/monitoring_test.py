@@ -150,3 +150,11 @@ def test_only_a_firing_alert_silences_another(tmp_path):
     for alerts, expected in zip(fired, ("FirnSlowDisk warning", "FirnNodeNotReady warning",
                                         "FirnNodeNotReady critical", "FirnLimitReached warning")):
         assert expected in alerts, fired
+
+
+def test_a_removed_node_silences_no_alert_about_the_members(tmp_path):
+    cases = [{problem(symptom): "1+0x20", problem(cause).replace("db1", "db2"): "1+0x20"}
+             for cause in ("not_a_member", "cannot_commit")
+             for symptom in ("member_down", "member_lagging")]
+    assert [set(alerts) - {"FirnNodeNotReady critical"} for alerts in firing(tmp_path, cases, 20)] == [
+        {"FirnMemberUnreachable warning"}, {"FirnMemberLags warning"}, set(), set()]

@@ -118,6 +118,11 @@ ConditionChanges ConditionDetector::NoteStatus(const ReplicaStatus& status) {
 ConditionChanges ConditionDetector::NoteReport(const NodeReport& report) {
   ConditionChanges changes;
   UpdateConditions(from_report_, ReportedConditions(report), changes);
+  if (IsRemoved(report)) {  // The node no longer learns whether a condition ends.
+    std::erase_if(changes, [](const ConditionChange& change) {
+      return change.step == ConditionChange::Step::kEnded;
+    });
+  }
   // A removed member is not back.
   std::erase_if(changes, [&report](const ConditionChange& change) {
     return change.condition.kind == kMemberDown &&

@@ -90,6 +90,13 @@ bool IsAboutPeer(ProblemKind kind) {
          kind == kArchiveMemberDown;
 }
 
+bool IsRemoved(const NodeReport& report) {
+  const std::vector<MemberStatus>& members = report.replica.members;
+  return report.was_removed ||
+         (!members.empty() &&
+          std::ranges::count(members, report.identity.node, &MemberStatus::id) == 0);
+}
+
 HealthProblem StartupProblem(const std::string& why) {
   return {kStarting, why, "if this persists, check the node's log"};
 }
@@ -123,11 +130,7 @@ std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
   if (!report.startup_status.empty()) {
     return StartupProblem(report.startup_status);
   }
-  const auto is_this = [&](const MemberStatus& member) {
-    return member.id == report.identity.node;
-  };
-  if (const auto& members = report.replica.members;
-      report.was_removed || (!members.empty() && std::ranges::none_of(members, is_this))) {
+  if (IsRemoved(report)) {
     return HealthProblem{kNotAMember,
                          "the node was removed from its cluster: delete its data, and start it "
                          "with --join and --bootstrap majority",
@@ -268,6 +271,10 @@ std::vector<HealthProblem> DiagnoseHealth(const NodeReport& report) {
   Problems problems;
   if (std::optional<HealthProblem> problem = ReadinessProblem(report)) {
     problems.push_back(std::move(*problem));
+  }
+  // No member talks to a removed node, so what it knows of members, alarms and clocks is outdated.
+  if (IsRemoved(report)) {
+    return problems;
   }
   DiagnoseStorage(report, problems);
   for (const auto& [port, certificate] : report.certificates) {

@@ -15,6 +15,8 @@ namespace firn::server {
 
 // Whether the kind describes other members, so that several nodes may report the same problem.
 bool IsAboutPeer(ProblemKind kind);
+// Whether the node has left its cluster. DiagnoseHealth then reports only why it is not ready.
+bool IsRemoved(const NodeReport& report);
 HealthProblem StartupProblem(const std::string& why);
 // The damage that the node is waiting to have repaired, if any.
 std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status);

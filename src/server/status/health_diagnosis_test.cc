@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "server/status/cluster_page.h"
+#include "server/status/condition_detector.h"
 #include "server/status/incident_tracker.h"
 #include "server/status/metrics_page.h"
 #include "server/status/report_testing.h"
@@ -144,6 +145,19 @@ TEST(NodeHealth, ArchivingStopsWithTheLastMemberThatArchives) {
   EXPECT_EQ(names_if({{{2}, false}}), "member_down");
   report.replica.raft = {.hard = {}, .leader = {}, .role = RaftRole::kPreCandidate};
   EXPECT_EQ(NamesIn(report), "no_leader member_down");
+}
+
+TEST(NodeHealth, ARemovedNodeDoesNotJudgeItsFormerCluster) {
+  NodeReport report = ReportOfALeader();
+  report.activity.members[{2}] = Replication::kUnreachable;
+  report.alarms.emplace_back().type = etcd::Alarm::Type::kNoSpace;
+  EXPECT_EQ(NamesIn(report), "etcd_alarm member_down");
+  ManualClock clock;
+  ConditionDetector detector(clock);
+  EXPECT_EQ(detector.NoteReport(report).size(), 2U);
+  report.was_removed = true;
+  EXPECT_EQ(NamesIn(report), "not_a_member");
+  EXPECT_TRUE(detector.NoteReport(report).empty());
 }
 
 TEST(NodeHealth, AnIncidentLastsForItsWindowEvenIfItsCountIsReset) {
