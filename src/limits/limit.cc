@@ -94,7 +94,9 @@ LimitRow DescribeLimit(Limit limit) {
     case kAlarms: return {"alarms", "disarm alarms", kNoCause};
     case kLearners: return {"learners", "promote or remove a learner", kNoCause};
     case kMembershipQueue: return {"membership_queue", "change one member at a time", Cause::kBusy};
-    case kSessions: return {"sessions", "close or reuse sessions", Cause::kSessionExpired};
+    case kSessions:
+      return {"sessions", "close or reuse sessions: write through fewer, long-lived clients",
+              Cause::kSessionExpired};
     case kSessionResults:
       return {"session_results", "keep fewer writes of a session in flight",
               Cause::kResultForgotten};

@@ -19,6 +19,7 @@ from archiving import Member, noise, outage
 from damaging import flip
 from database_sample import DatabaseCalls
 from faulty_machine import FaultyMachine, build_library
+from firn.v1 import kv_pb2, kv_pb2_grpc
 from ports import free_address
 from program import run, try_run
 from prometheus import Prometheus, fetch
@@ -407,6 +408,22 @@ def test_a_limit_is_reached_and_forgotten(site):
                "FirnLimitReached")
     node.machine.skip(MINUTE)
     site.is_healthy(node)
+
+
+def test_abandoned_sessions_are_no_problem_until_a_client_loses_its_own(site):
+    node = site.single()
+    with grpc.insecure_channel(node.addresses["client"]) as channel:
+        kv = kv_pb2_grpc.KVServiceStub(channel)
+        first = kv.OpenSession(kv_pb2.OpenSessionRequest(), SECONDS_MAX).session
+        for _ in range(102):  # Like 10,200 runs of `firn put`.
+            for opened in [kv.OpenSession.future(kv_pb2.OpenSessionRequest(), SECONDS_MAX)
+                           for _ in range(100)]:
+                opened.result()
+        node.firn("put", "k", "v")
+        assert "limit_reached" not in [each["name"] for each in problems_of(node)]
+        with pytest.raises(grpc.RpcError, match="the session is closed"):
+            kv.Put(kv_pb2.PutRequest(key=b"k", request_id={"session": first, "sequence": 1}), SECONDS_MAX)
+    site.shows(node, "limit_reached", "long-lived clients", "FirnLimitReached")
 
 
 def test_descriptors_run_out(site):

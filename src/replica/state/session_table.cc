@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 
 #include "base/check.h"
 #include "base/coding.h"
@@ -114,6 +115,10 @@ Result<SessionTable> SessionTable::Load(Engine& engine) {
 Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const {
   const auto session = sessions_.find(tag.session);
   if (session == sessions_.end()) {
+    if (const auto evicted = evicted_.find(tag.session);
+        evicted != evicted_.end() && tag.sequence <= evicted->second) {
+      NoteLimitReached(Limit::kSessions);
+    }
     return std::optional(Outcome{.code = Outcome::Code::kUnknownSession});
   }
   if (tag.sequence > session->second.last_sequence) {
@@ -217,6 +222,21 @@ std::uint64_t SessionTable::Remember(const RequestTag& tag, const Outcome& outco
   return 1 + Open(tag.session, {.user = owner, .now_ms = use.now_ms}, operations);
 }
 
+// An eviction alone harms no client. Commands such as `firn put` exit without closing their
+// session, because that would cost a round trip and a log entry, and a client that returns after a
+// pause just opens another session. So the limit counts as reached only when a client asks for a
+// result that was evicted, or goes on with a session that was evicted while in use.
+void SessionTable::NoteEviction(std::uint64_t id, std::uint64_t now_ms) {
+  const Session& session = sessions_.at(id);
+  const bool is_in_use = now_ms < session.used_ms + 2 * kUseGranuleMs;  // used_ms lags by one.
+  evicted_[id] = is_in_use ? std::numeric_limits<std::uint64_t>::max() : session.last_sequence;
+  evicted_oldest_first_.push_back(id);
+  if (evicted_oldest_first_.size() > kSessionsMax) {
+    evicted_.erase(evicted_oldest_first_.front());
+    evicted_oldest_first_.pop_front();
+  }
+}
+
 std::uint64_t SessionTable::Expire(std::uint64_t now_ms, std::string& operations) {
   std::uint64_t count = 0;
   for (int closed = 0; closed < kClosedAtOnce && !by_use_.empty(); ++closed) {
@@ -225,7 +245,7 @@ std::uint64_t SessionTable::Expire(std::uint64_t now_ms, std::string& operations
       if (sessions_.size() <= kSessionsMax) {
         break;
       }
-      NoteLimitReached(Limit::kSessions);
+      NoteEviction(id, now_ms);
     }
     count += Close(id, operations);
   }

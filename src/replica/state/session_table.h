@@ -4,12 +4,13 @@
 // sequence, all under a reserved prefix. Sessions are therefore part of tables, checkpoints and
 // snapshots like any other data.
 //
-// The in-memory state derives only from the rows, so a restart does not change a node's decisions.
+// Decisions derive only from the rows, so a restart does not change them.
 // Time comes from the replicated clock. Not thread-safe.
 #pragma once
 
 #include <bitset>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -87,6 +88,7 @@ class SessionTable {
 
   // Returns the result in the request's slot, which may be that of an older request.
   Result<std::optional<Remembered>> ReadSlot(const Session& session, const RequestTag& tag) const;
+  void NoteEviction(std::uint64_t id, std::uint64_t now_ms);
 
   Engine* engine_;
   std::unordered_map<std::uint64_t, Session> sessions_;
@@ -94,6 +96,10 @@ class SessionTable {
   // The results of the current group. Results are numbered from 1 since the table was loaded.
   std::vector<Unwritten> unwritten_;
   std::uint64_t first_unwritten_ = 1;
+  // For the last kSessionsMax evicted sessions, the highest sequence that suffers from the
+  // eviction. This only decides whether a request counts as having reached the limit.
+  std::unordered_map<std::uint64_t, std::uint64_t> evicted_;
+  std::deque<std::uint64_t> evicted_oldest_first_;
 };
 
 }  // namespace firn

@@ -139,6 +139,24 @@ TEST_F(StateMachineTest, EvictsTheOldestSessionAtTheLimit) {
   EXPECT_EQ(ApplyOne(WriteOf(a, {newest, 1})).code, Outcome::Code::kApplied);
 }
 
+TEST_F(StateMachineTest, EvictionOfAnIdleSessionReachesTheLimitOnlyIfItsResultIsMissed) {
+  const ExpectedLimit limit(Limit::kSessions);
+  const std::string a = PutOf("k", "a");
+  const std::uint64_t idle = OpenSession();
+  ApplyOne(WriteOf(a, {idle, 1}));
+  for (std::uint64_t ms = 0; ms <= 2 * SessionTable::kUseGranuleMs; ms += kElapsedMax) {
+    ApplyOne(WriteOf(a), 10 * kElapsedMax);
+  }
+  // These clients leave without closing their sessions.
+  const std::vector<Command> opens(100, {.kind = Command::Kind::kOpenSession});
+  for (std::uint64_t count = 0; count <= SessionTable::kSessionsMax; count += opens.size()) {
+    replica_.Apply(log_.Group(opens));
+  }
+  EXPECT_EQ(ApplyOne(WriteOf(a, {idle, 2})).code, Outcome::Code::kUnknownSession);
+  EXPECT_FALSE(limit.is_reached());
+  EXPECT_EQ(ApplyOne(WriteOf(a, {idle, 1})).code, Outcome::Code::kUnknownSession);
+}
+
 TEST_F(StateMachineTest, RejectsUnknownClosedAndExpiredSessions) {
   const std::string a = PutOf("k", "a");
   EXPECT_EQ(ApplyOne(WriteOf(a, {12345, 1})).code, Outcome::Code::kUnknownSession);
