@@ -9,6 +9,7 @@ import pathlib
 import pty
 import random
 import re
+import shutil
 import signal
 import subprocess
 
@@ -461,6 +462,21 @@ def test_a_load_above_the_quota_writes_nothing_and_raises_no_alarm():
         assert "of the cluster's quota is left" in said and "written: no keys" in said
         firn(*load[:-1], given=numbered(300, 5000))  # The data of firn.v1 does not count.
         assert firn(*load, given=numbered(30, 5000)) == "loaded 30 keys\n"
+
+
+@pytest.mark.skipif(not shutil.which("etcdctl"), reason="etcdctl is missing: install etcd-client")
+def test_a_write_above_the_quota_says_how_to_recover():
+    with Firn(tick="10ms", etcd_quota="1MiB") as node, Wire(node.address) as wire:
+        pathlib.Path("value").write_bytes(os.urandom(600_000))
+        put = ("put", "k", "--file", "value", "--etcd", "--endpoints", node.addresses["client"])
+        firn(*put)
+        said = until(lambda: try_run(*put).stderr, "a refusal", node)
+        assert "database space exceeded; the NOSPACE alarm" in said and "etcdctl compact" in said
+        revision = wire.call("KV/DeleteRange", {"key": b"k"})["header"]["revision"]
+        for words in ["compact", revision], ["defrag"], ["alarm", "disarm"]:
+            subprocess.run(["etcdctl", "--endpoints", node.address, *words], check=True,
+                           timeout=SECONDS_MAX)
+        firn(*put)
 
 
 def test_a_row_above_a_limit_of_the_cluster_writes_nothing():

@@ -43,6 +43,11 @@ std::string AdviceOnEtcdError(const client::Attempt& attempt, bool has_certifica
   if (has(WireCause::kNoRootUser)) {
     return "first run `firn user add root` and `firn user grant root root`";
   }
+  if (has(WireCause::kQuotaExceeded)) {
+    return "the NOSPACE alarm blocks writes, because etcd's quota is used up or a disk is full: "
+           "delete keys and run etcdctl compact and defrag, or raise the quota or free up the "
+           "disk; then run etcdctl alarm disarm";
+  }
   if (has(WireCause::kUnknownEtcdMethod)) {
     return "this is not a node's --etcd-listen address; pass a firn.v1 address as --endpoints";
   }

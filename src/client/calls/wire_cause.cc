@@ -49,6 +49,7 @@ constexpr WireText<WireCause> kWireTexts[] = {
     {WireCause::kTxnOverLimit, "too many operations"},
     {WireCause::kTxnOverLimit, "request is too large"},
     {WireCause::kLeaseNotFound, "requested lease not found"},
+    {WireCause::kQuotaExceeded, "database space exceeded"},
 };
 
 // clients/python/firn/wire_cause.py has the same texts.

@@ -46,6 +46,7 @@ enum class WireCause : std::uint8_t {
   kTooManyRequests,
   kTxnOverLimit,
   kLeaseNotFound,
+  kQuotaExceeded,
 };
 
 // One message may have several causes, such as kTlsFailed and kPeerLacksTls.
