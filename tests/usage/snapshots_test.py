@@ -95,6 +95,19 @@ def test_a_program_learns_why_its_snapshot_is_gone():
             assert ENDED in dump.communicate(timeout=SECONDS_MAX)[1] and dump.returncode != 0
 
 
+def test_an_ended_backup_says_what_happened_and_what_to_do():
+    with Firn(**SETTINGS) as node:
+        for number in range(32):
+            DatabaseCalls(node).commit({}, {"put": {"key": b"%d" % number, "value": noise(MIB)}})
+        with subprocess.Popen([PROGRAM, "backup", "-", *at(node)], stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE, env=clean_environment()) as backup:
+            until(lambda: listed(node), "the snapshot of a backup whose output is not read")
+            run("snapshot", "end", "--older-than", "0", *at(node))
+            said = backup.communicate(timeout=SECONDS_MAX)[1].decode()
+        assert backup.returncode == 6 and f"the backup {ENDED}" in said
+        assert "no backup was made" in said and "scan" not in said
+
+
 def test_scans_backups_and_etcd_snapshots_are_listed_and_ended():
     small_window = [("grpc.http2.bdp_probe", 0)]
     with (Firn(**SETTINGS) as node, Wire(node.address) as wire,

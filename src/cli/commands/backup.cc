@@ -107,6 +107,13 @@ Result<BackupChunks> ChunksOfDirectory(const StoreFlags& flags) {
   return BackupChunks{next, [&flags] { return DirectoryHasArchiveKey(flags.directory); }};
 }
 
+// The usual name and advice for this kind of failure speak of a scan.
+int ReportEndedBackup(const ClientContext& context, const client::Failure& failure) {
+  context.Warn(failure.context);
+  context.Warn("no backup was made; run the command again");
+  return kOtherFailure;
+}
+
 // Streams a backup to a file, a pipe or an upload. `reader` verifies it.
 template <typename Output>
 Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command, Output& output,
@@ -116,7 +123,12 @@ Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command
                                                  ? AsReply(ChunksOfDirectory(command.store_flags()))
                                                  : ChunksOfCluster(context));
   while (true) {
-    FIRN_TRY_ASSIGN(const std::optional<std::string> chunk, chunks.next());
+    Reply<std::optional<std::string>> next = chunks.next();
+    if (!next && next.error().kind == client::FailureKind::kScanExpired) {
+      progress.Clear();
+      return ReportEndedBackup(context, next.error());
+    }
+    FIRN_TRY_ASSIGN(const std::optional<std::string> chunk, std::move(next));
     if (!chunk) {
       break;
     }
