@@ -75,10 +75,12 @@ class Site:
         node.put({"first": "1"})
         return node
 
-    def trio(self, settings_of=lambda number: {}):
+    def trio(self, settings_of=lambda number: {}, third_clock=0):
         """The first node leads."""
         first, *others = nodes = [self.prepare(f"node{number}", tick="50ms", **settings_of(number))
                                   for number in range(3)]
+        if third_clock:
+            others[1].machine.shift_clock(third_clock)
         self.start(first)
         for node in others:
             self.start(node, join=first.addresses["client"])
@@ -359,8 +361,8 @@ def test_a_join_list_without_a_majority(site):
 
 
 def test_clocks_go_wrong(site):
-    first, second, third = site.trio()
-    third.machine.shift_clock(-HOUR)
+    # Wrong from the start, because a correct reading of a clock still counts after its node dies.
+    first, second, third = site.trio(third_clock=-HOUR)
     site.shows(third, "clock_wrong", "behind the majority", "FirnClockWrong")
     second.machine.shift_clock(HOUR)
     third.kill()
