@@ -190,7 +190,8 @@ void DiagnoseStorage(const NodeReport& report, Problems& problems) {
     AddOnce({kEtcdAlarm, "the " + name + " alarm blocks etcd writes",
              alarm.type == etcd::Alarm::Type::kNoSpace
                  ? "run etcdctl compact, defrag and alarm disarm, or raise the quota; if the size "
-                   "does not fall, `firn snapshot list` shows who keeps the history"
+                   "does not fall, `firn snapshot list` shows who keeps the history; upgrade any "
+                   "member of release 0.5.0, because it also counts application data"
                  : "find out why it was raised, then run etcdctl alarm disarm",
              name},
             problems);
