@@ -11,7 +11,7 @@ namespace {
 
 // Election timeouts between attempts to hand over by a leader that is low on space. It still serves
 // deletes, and the disks of a cluster tend to fill together, so it waits longer each time that the
-// leadership returns.
+// leadership is handed back. An election that it wins says nothing about the other disks.
 constexpr std::array<std::uint64_t, 4> kLowSpaceHandOverIntervals = {6, 6, 24, 120};
 
 }  // namespace
@@ -40,17 +40,22 @@ Result<bool> DiskHealth::Tick(const Activity& activity) {
       full_ticks_ == timeout || (low_ticks_ == timeout && ticks_ >= next_low_space_hand_over_);
   const auto& intervals = kLowSpaceHandOverIntervals;
   if (should_hand_over) {
-    is_handing_over_ = true;
+    has_tried_to_hand_over_ = true;
     next_low_space_hand_over_ = ticks_ + intervals.front() * timeout;
-  } else if (!activity.is_leader && std::exchange(is_handing_over_, false)) {
-    low_space_hand_overs_ =
-        std::min<std::uint64_t>(low_space_hand_overs_ + 1, intervals.size() - 1);
-    next_low_space_hand_over_ = ticks_ + intervals[low_space_hand_overs_] * timeout;
   } else if (ticks_ > next_low_space_hand_over_ + intervals.back() * timeout) {
-    low_space_hand_overs_ = 0;
+    hand_backs_ = 0;
   }
   low_ticks_ %= timeout;
   return should_hand_over;
+}
+
+void DiskHealth::NoteHandOverToThis() {
+  if (std::exchange(has_tried_to_hand_over_, false)) {
+    const auto& intervals = kLowSpaceHandOverIntervals;
+    hand_backs_ = std::min<std::uint64_t>(hand_backs_ + 1, intervals.size() - 1);
+    next_low_space_hand_over_ +=
+        (intervals[hand_backs_] - intervals.front()) * context_.config.election_ticks;
+  }
 }
 
 }  // namespace firn

@@ -28,6 +28,7 @@ class DiskHealth {
   // Returns whether an attempt to hand over for lack of space is due.
   // kIo once a write has been in flight for DriverConfig::disk_timeout_ticks while others served.
   Result<bool> Tick(const Activity& activity);
+  void NoteHandOverToThis();
   void NoteWriteEnded(bool found_disk_full) {
     write_ticks_ = 0;
     left_behind_ticks_ = 0;
@@ -51,8 +52,8 @@ class DiskHealth {
   std::uint64_t full_ticks_ = 0;                // How long the disk has been full.
   std::uint64_t low_ticks_ = 0;                 // As a leader that is low on space; wraps.
   std::uint64_t next_low_space_hand_over_ = 0;  // A tick.
-  std::uint64_t low_space_hand_overs_ = 0;      // Recent ones that have succeeded.
-  bool is_handing_over_ = false;
+  std::uint64_t hand_backs_ = 0;                // Recent returns of the leadership.
+  bool has_tried_to_hand_over_ = false;
   bool is_log_full_ = false;  // The last write failed with kNoSpace.
 };
 

@@ -267,6 +267,7 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   }
   if (message->kind == RaftMessageKind::kTimeoutNow) {
     fitness_.NoteHandOverFrom(from);
+    disk_.NoteHandOverToThis();
   }
   // Nobody hears of a vote before it is on disk. If that takes longer than an election timeout,
   // another voter campaigns meanwhile, and this node's pre-vote would let it void the election.

@@ -143,7 +143,7 @@ TEST_F(FullDisk, TheReserveServesTheLogBeforeAndAfterASnapshot) {
   }
 }
 
-TEST_F(FullDisk, ALeaderOnItsReserveRetriesAHandOverAndBacksOffWhenItLeadsAgain) {
+TEST_F(FullDisk, ALeaderOnItsReserveRetriesAHandOverAndBacksOffWhenItIsHandedBack) {
   full.Stop();
   full.log_reserve_files = 2;
   full.disk().SetFreeBytes(100 << 10);
@@ -168,6 +168,18 @@ TEST_F(FullDisk, ALeaderOnItsReserveRetriesAHandOverAndBacksOffWhenItLeadsAgain)
   EXPECT_TRUE(hands_over_within(400));
   make_it_lead();
   EXPECT_FALSE(hands_over_within(1'000));
+  EXPECT_TRUE(hands_over_within(400));
+
+  // It does not back off if it leads again only because the others have crashed.
+  for (int crashes = 0; cluster.Leader() != &full; ++crashes) {
+    ASSERT_LT(crashes, 20);
+    if (TestReplica* other = cluster.Leader()) {
+      cluster.Steps(5);
+      other->Kill();
+      other->Start();
+    }
+    ASSERT_TRUE(cluster.StepUntil([&] { return cluster.Leader() != nullptr; }));
+  }
   EXPECT_TRUE(hands_over_within(400));
 }
 
