@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """./dev and .ci/run report success only if everything ran and passed."""
+import contextlib
 import fnmatch
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -9,6 +11,7 @@ import subprocess
 import pytest
 
 import inputs
+import records
 from clone import ROOT
 
 # Replaces all that installs, lints or builds. $CTEST is what the one test prints.
@@ -20,6 +23,10 @@ mkdir -p build/program
 echo "add_test(one sh -c [[$CTEST]])" >build/program/CTestTestfile.cmake
 echo 'set_tests_properties(one PROPERTIES LABELS quick)' >>build/program/CTestTestfile.cmake
 """
+FOUR_LANES = STAND_INS + """
+LANES[soak]='gcc fuzz outside musl'
+list_skips() { ! grep -q SKIP "$@" || python3 tests/skips/skips.py "$@"; }
+"""
 
 
 @pytest.fixture(name="dev")
@@ -28,7 +35,8 @@ def _dev(tmp_path):
     for name in ("dev", ".ci/run", "cmake/compile.sh", "tests/skips/skips.py", "tests/lanes/lanes.sh",
                  "tests/lanes/lint.sh", "tests/lanes/macos.sh", "tests/lanes/platforms.sh",
                  "tests/lanes/programs.sh", "tests/lanes/runner.sh", "tests/lanes/inputs.py",
-                 "tests/lanes/inputs.toml", ".gitignore"):
+                 "tests/lanes/inputs.toml", "tests/lanes/records.py", "tests/lanes/soak_plan.py",
+                 "tests/lanes/deadline.py", ".gitignore"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/skips/expected.txt").write_text("# A comment.\n* one: runs elsewhere\n")
@@ -67,11 +75,6 @@ def test_a_step_that_fails_ends_the_run(dev, step):
     assert code == 1 and "quick tests" not in output
 
 
-def test_soak_passes_if_every_lane_ran(dev):
-    code, output = dev("cmd_soak 1")
-    assert code == 0 and "all lanes passed" in output
-
-
 @pytest.mark.parametrize("commands, ctest, status, said", [
     ("cmd_soak 1", "echo '# SKIP needs root'", 1, "lanes that did not run in full: gcc"),
     ("lane_outside() { skip 'no Go'; }; cmd_soak 1", "true", 1, "outside dev: no Go"),
@@ -79,8 +82,8 @@ def test_soak_passes_if_every_lane_ran(dev):
     ("cmd_soak 1 gcc fuzz", "true", 0, "passed: gcc fuzz"),
 ])
 def test_soak_says_what_did_not_run(dev, commands, ctest, status, said):
-    code, output = dev(commands, ctest)
-    assert code == status and said in output and "all lanes passed" not in output
+    code, output = dev(commands, ctest, stand_ins=FOUR_LANES)
+    assert code == status and said in output and "all lanes" not in output
 
 
 @pytest.mark.parametrize("commands, status, said", [
@@ -167,6 +170,85 @@ def test_a_failure_deletes_the_record_of_the_same_inputs(dev, change, lanes):
     code, output = dev(f"{change}; lane_install() {{ false; }}; cmd_check install")
     assert code == 1 and ("commit the deletion" in output) == ("install" in lanes)
     assert lanes_run(dev, "rm -f other; cmd_check") == lanes
+
+
+def soak(dev, commands):
+    """Returns the status, the lanes that started, and the description of each lane that is left."""
+    code, output = dev(commands, stand_ins=FOUR_LANES)
+    left = output.partition("== left")[2].partition("\n==")[0].partition("\ndev:")[0]
+    assert ("all lanes have passed" in output) == (code == 0 and "== left" not in output), output
+    return (code, " ".join(re.findall(r"(?m)^== soak: (\w+)", output)),
+            dict(re.findall(r"(?m)^(\w+) +(.*)$", left)))
+
+
+def remember(tmp_path, lane, ended, seconds, minutes=0):
+    records.write(tmp_path / "tests/lanes/passed" / lane,
+                  records.Record("passed", "other inputs", ended, seconds, minutes))
+
+
+@pytest.mark.usefixtures("clone")
+def test_the_soak_repeats_only_lanes_whose_inputs_or_minutes_have_changed(dev):
+    assert soak(dev, "cmd_soak 5") == (0, "gcc fuzz outside musl", {})
+    assert soak(dev, "rm -r build; echo >>CHANGELOG.md; cmd_soak 5") == (0, "", {})
+    assert soak(dev, "echo >>docs/library/cpp.md; cmd_soak 5") == (0, "gcc outside", {})
+    assert soak(dev, "cmd_soak 300") == (0, "fuzz", {})
+    assert soak(dev, "cmd_soak 10") == (0, "", {})
+    assert "== soak: musl" in dev("cmd_soak 1 musl")[1]
+
+
+@pytest.mark.usefixtures("clone")
+def test_the_soak_takes_the_stalest_lanes_that_fit_and_names_the_rest(dev, tmp_path):
+    remember(tmp_path, "gcc", "2026-03-01T00:00:00Z", 600)
+    remember(tmp_path, "fuzz", "2026-02-01T00:00:00Z", 600, minutes=12)
+    remember(tmp_path, "outside", "2026-01-01T00:00:00Z", 7200)
+    assert soak(dev, "cmd_soak") == (0, "musl fuzz gcc", {
+        "outside": "passed on 2026-01-01 with other inputs; needs about 120 min"})
+    assert soak(dev, "cmd_soak 130")[:2] == (0, "outside fuzz")
+
+
+@pytest.mark.usefixtures("clone")
+def test_an_interrupted_soak_keeps_its_passes(dev, tmp_path):
+    dev("lane_outside() { kill -9 $$; }; cmd_soak", stand_ins=FOUR_LANES)
+    assert not (tmp_path / "tests/lanes/passed").exists()
+    assert soak(dev, "cmd_soak") == (0, "outside musl", {})
+    assert len(list((tmp_path / "tests/lanes/passed").iterdir())) == 4
+
+
+@pytest.mark.usefixtures("clone")
+def test_a_failed_lane_stays_due_behind_staler_ones(dev, tmp_path):
+    code, _, left = soak(dev, "lane_gcc() { false; }; cmd_soak")
+    assert code == 1 and list(left) == ["gcc"] and left["gcc"].startswith("FAILED on 2")
+    (tmp_path / "build/lanes/results/musl").unlink()
+    remember(tmp_path, "musl", "2026-01-01T00:00:00Z", 1)
+    assert soak(dev, "cmd_soak") == (0, "musl gcc", {})
+
+
+# The time is up once gcc's last test has opened the pipe. That test has a session of its own.
+HANGS = """
+mkfifo build/started build/never
+echo 'add_test(two setsid -w sh -c [[echo $$ >../pid; echo >../started; read line <../never]])
+    set_tests_properties(two PROPERTIES DEPENDS one)' >>build/program/CTestTestfile.cmake
+lane_tool() {
+  [ "$1" != deadline ] || { read -r _ <build/started; set -- deadline 0 "${@:3}"; }
+  python3 -B "tests/lanes/$1.py" "${@:2}"
+}
+LANES[soak]=gcc
+"""
+
+
+@pytest.mark.usefixtures("clone")
+@pytest.mark.parametrize("first_test, status, said", [("true", 0, "ran out of time"), ("false", 1, "FAILED")])
+def test_the_deadline_ends_a_lane_with_all_its_processes(dev, tmp_path, first_test, status, said):
+    code, output = dev("cmd_soak", first_test, stand_ins=FOUR_LANES + HANGS)
+    assert code == status and re.search(f"(?m)^gcc +{said}", output) and "all lanes" not in output
+    stat = pathlib.Path("/proc", (tmp_path / "build/pid").read_text().strip(), "stat")
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        assert ") Z " in stat.read_text()
+    assert not (tmp_path / "tests/lanes/passed/gcc").exists()
+
+
+def test_every_lane_of_the_soak_has_inputs(dev):
+    assert set(dev("echo ${LANES[soak]}")[1].split()) <= set(inputs.RULES["ignored_groups"])
 
 
 def test_each_ignored_pattern_matches_a_file():

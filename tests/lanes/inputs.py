@@ -7,6 +7,7 @@ commit, branch or build, so a clean clone of the same files has the same digest.
 """
 
 import fnmatch
+import functools
 import hashlib
 import os
 import pathlib
@@ -21,12 +22,12 @@ RECORDS = "tests/lanes/passed/*"
 
 
 def all_files() -> list[str]:
-    """Fails outside a clone, also within another project's repository."""
-    listed = subprocess.check_output(
+    """Returns none outside a clone, also within another project's repository."""
+    listed = subprocess.run(
         ["git", "--git-dir=.git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-        cwd=ROOT)
-    return sorted({name for name in os.fsdecode(listed).split("\0")
-                   if name and os.path.lexists(ROOT / name)})
+        cwd=ROOT, capture_output=True, check=False)
+    return sorted({name for name in os.fsdecode(listed.stdout).split("\0")
+                   if listed.returncode == 0 and name and os.path.lexists(ROOT / name)})
 
 
 def is_input(lane: str, name: str) -> bool:
@@ -35,6 +36,7 @@ def is_input(lane: str, name: str) -> bool:
     return not any(fnmatch.fnmatchcase(name, pattern) for pattern in (RECORDS, *patterns))
 
 
+@functools.cache
 def fingerprint(path: pathlib.Path) -> bytes:
     """Covers what git stores of a file."""
     if path.is_symlink():
@@ -45,12 +47,22 @@ def fingerprint(path: pathlib.Path) -> bytes:
 
 
 def digest_of(lane: str) -> str:
+    """Empty if the lane always runs, or if its inputs cannot be read."""
+    names = all_files() if lane in RULES["ignored_groups"] else []
     digest = hashlib.sha256()
-    for name in all_files():
-        if is_input(lane, name):
-            digest.update(os.fsencode(name) + b"\0" + fingerprint(ROOT / name))
-    return digest.hexdigest()
+    try:
+        for name in names:
+            if is_input(lane, name):
+                digest.update(os.fsencode(name) + b"\0" + fingerprint(ROOT / name))
+    except OSError:
+        return ""
+    return digest.hexdigest() if names else ""
 
 
-if __name__ == "__main__" and sys.argv[1] in RULES["ignored_groups"]:
+def minutes_of(lane: str, minutes: int) -> int:
+    """The time of its open-ended tests is an input too."""
+    return minutes if lane in RULES["open_ended"] else 0
+
+
+if __name__ == "__main__":
     print(digest_of(sys.argv[1]))

@@ -18,6 +18,7 @@ shell_scripts() {
 
 readonly CRATES=(clients/rust bench/rust tests/scenarios/agents/rust)
 readonly STATICCHECK=honnef.co/go/tools/cmd/staticcheck@v0.8.2
+readonly ACTIONLINT=github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 format_sources() {
   local crate
@@ -66,6 +67,12 @@ lint_go() (
   check_go_stubs
 )
 
+lint_workflows() (
+  use_recent_go
+  GOBIN=$PWD/build/go/bin go install "$ACTIONLINT"
+  build/go/bin/actionlint
+)
+
 lint_python() {
   local programs
   files '*.py' | xargs python3 -m pyflakes
@@ -111,6 +118,8 @@ lint() { # [--all]
   lint_rust
   say "Go"
   lint_go
+  say "workflows"
+  lint_workflows
   say "clang-tidy"
   build_lint_headers
   python3 tests/tidy/clang_tidy.py "$@" build/lint

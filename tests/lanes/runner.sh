@@ -3,7 +3,7 @@
 # Part of ./dev: runs lanes, and reports their verdicts, skips and times.
 
 # lanes.sh has a function for each.
-declare -rA LANES=(
+declare -A LANES=(
   [check]='lint full seeds bench go install processes quick_asan quick_tsan'
   [soak]='asan gcc sanitizers tsan threads defects fuzz timed endurance outside packages release systems portability portable arm64 musl macos coverage'
 )
@@ -16,6 +16,7 @@ start_lane() { # name
   mkdir -p build/lanes
   LANE_LOG=build/lanes/$1.log
   : >"$LANE_LOG"
+  rm -f "build/lanes/$1"/Testing/Temporary/LastTest.log*
 }
 
 skip() { # reason: notes that the lane goes on without something
@@ -53,76 +54,114 @@ print_times() { # check|soak [LANE SECONDS]...
     "move slow tests that rarely find bugs to the soak" >&2
 }
 
-# For each lane of inputs.toml, the digest of its inputs when it last passed. These are committed,
-# because CI has nothing but a clean clone.
-readonly PASSED=tests/lanes/passed
+provide_lane_tools() { provide_program python3 python3; provide_program git git; }
+lane_tool() { python3 -BS "tests/lanes/$1.py" "${@:2}"; } # NAME ARGUMENT...
 
-digest_of() { # LANE: prints nothing if the lane always runs, or if its inputs cannot be read
-  python3 -B tests/lanes/inputs.py "$1" 2>/dev/null || true
-}
+# What run_lane has to report, in the order of the runs.
+RAN=() TIMES=() LOGS=() FAILED=() INCOMPLETE=()
 
-has_passed_with() { # LANE DIGEST
-  [ -n "$2" ] && [ -f "$PASSED/$1" ] && [ "$(<"$PASSED/$1")" = "$2" ]
-}
-
-record_pass() { # LANE DIGEST: unless the inputs have changed since, or a variable has left tests out
-  if [ -z "$2" ] || has_passed_with "$@" || [ "$(digest_of "$1")" != "$2" ]; then return 0; fi
-  ! compgen -e | grep -E '^(PYTEST_|GTEST_|GOLDEN_|FIRN_(SAMPLE|SEED|SIMULATION))' >/dev/null || return 0
-  mkdir -p "$PASSED"
-  echo "$2" >"$PASSED/$1"
-  echo "dev: commit $PASSED/$1, and CI will not repeat the lane $1 until its inputs change"
-}
-
-forget_pass() { # LANE DIGEST: after a failure with the inputs that have passed before
-  has_passed_with "$@" || return 0
-  rm "$PASSED/$1"
-  echo "dev: deleted $PASSED/$1, because the lane failed with the same inputs: commit the deletion"
-}
-
-run_lanes() { # check|soak [LANE...]: a lane that is named always runs
-  local kind=$1 all lanes=("${@:2}") lane status start digest
-  local times=() logs=() failed=() incomplete=() left_out=() unchanged=()
-  local -A passed=()
-  read -ra all <<<"${LANES[$kind]}"
-  [ "${#lanes[@]}" -gt 0 ] || lanes=("${all[@]}")
-  for lane in "${lanes[@]}"; do
-    [[ " ${all[*]} " == *" $lane "* ]] || fail "unknown lane '$lane': use ${all[*]}"
-  done
-  for lane in "${lanes[@]}"; do
-    say "$kind: $lane"
-    digest=$(digest_of "$lane")
-    if [ $# -eq 1 ] && has_passed_with "$lane" "$digest"; then
-      echo "NOT RUN: $PASSED/$lane says that it has passed with these inputs. To run it: .ci/run $lane"
-      unchanged+=("$lane")
-      continue
-    fi
-    start=$SECONDS
-    start_lane "$lane"
-    logs+=("$LANE_LOG")
-    set +e # A failure ends its lane, not the others.
-    (set -e; provide_lane_programs; "lane_$lane")
-    status=$?
+run_lane() { # LANE [SECONDS]: ends it after that time
+  local lane=$1 seconds=${2:-} start=$SECONDS mark=build/lanes/$1.stopped outcome=passed status digest
+  digest=$(lane_tool inputs "$lane")
+  start_lane "$lane"
+  rm -f "$mark"
+  set +e # A failure ends its lane, not the others.
+  (
     set -e
-    if [ "$status" -ne 0 ]; then
-      failed+=("$lane")
-      forget_pass "$lane" "$digest" # At once, because the rest of a failed run is often interrupted.
-    fi
-    if ! list_skips "$LANE_LOG" >/dev/null; then incomplete+=("$lane")
-    elif [ "$status" -eq 0 ]; then passed[$lane]=$digest; fi
-    times+=("$lane" $((SECONDS - start)))
-  done
-  # Only now, because a modified checkout changes the program's version, which the next lane would build.
-  for lane in "${!passed[@]}"; do record_pass "$lane" "${passed[$lane]}"; done
-  print_times "$kind" "${times[@]}"
+    local self=$BASHPID
+    [ -z "$seconds" ] || lane_tool deadline "$seconds" "$self" "$mark" &
+    provide_lane_programs
+    "lane_$lane"
+  )
+  status=$?
+  set -e
+  [ "$status" -eq 0 ] || outcome=failed
+  if [ -e "$mark" ]; then
+    say "stopped the lane $lane, because the time is up"
+    # It counts as failed only if one of its tests had failed by then.
+    grep -qs '^Test Failed[.]$' "build/lanes/$lane"/Testing/Temporary/LastTest.log* || outcome=stopped
+  fi
+  [ "$outcome" != failed ] || FAILED+=("$lane")
+  if ! list_skips "$LANE_LOG" >/dev/null; then
+    INCOMPLETE+=("$lane")
+    [ "$outcome" != passed ] || outcome=incomplete
+  fi
+  RAN+=("$lane")
+  LOGS+=("$LANE_LOG")
+  TIMES+=("$lane" $((SECONDS - start)))
+  lane_tool records note "$lane" "$outcome" "$digest" $((SECONDS - start)) "${SOAK_MINUTES:-0}"
+}
+
+report_lanes() { # check|soak
+  local all
+  read -ra all <<<"${LANES[$1]}"
+  lane_tool records publish "${all[@]}"
+  print_times "$1" "${TIMES[@]}"
   say "skipped"
-  list_skips "${logs[@]}" || printf 'dev: lanes that did not run in full: %s\n' "${incomplete[*]}" >&2
-  [ "${#failed[@]}" -eq 0 ] || fail "failed lanes: ${failed[*]}"
-  [ "${#incomplete[@]}" -eq 0 ] || exit 1
-  for lane in "${all[@]}"; do
-    [[ " ${lanes[*]} " == *" $lane "* ]] || left_out+=("$lane")
+  list_skips /dev/null "${LOGS[@]}" || printf 'dev: lanes that did not run in full: %s\n' "${INCOMPLETE[*]}" >&2
+}
+
+fail_unless_lanes_passed() {
+  [ "${#FAILED[@]}" -eq 0 ] || fail "failed lanes: ${FAILED[*]}"
+  [ "${#INCOMPLETE[@]}" -eq 0 ] || exit 1
+}
+
+lanes_not_run() { # check|soak
+  local lane
+  for lane in ${LANES[$1]}; do
+    [[ " ${RAN[*]} " == *" $lane "* ]] || printf '%s\n' "$lane"
   done
-  if [ "${#unchanged[@]}" -gt 0 ]; then
-    say "the lanes that ran passed; not run, because their inputs are unchanged: ${unchanged[*]}"
-  elif [ "${#left_out[@]}" -eq 0 ]; then say "all lanes passed"
-  else say "passed: ${lanes[*]}; not run: ${left_out[*]}"; fi
+}
+
+run_named_lanes() { # check|soak LANE...: whatever has passed before
+  local kind=$1 lane left_out
+  for lane in "${@:2}"; do
+    [[ " ${LANES[$kind]} " == *" $lane "* ]] || fail "unknown lane '$lane': use ${LANES[$kind]}"
+  done
+  for lane in "${@:2}"; do
+    say "$kind: $lane"
+    run_lane "$lane"
+  done
+  report_lanes "$kind"
+  fail_unless_lanes_passed
+  mapfile -t left_out < <(lanes_not_run "$kind")
+  if [ "${#left_out[@]}" -eq 0 ]; then say "all lanes passed"
+  else say "passed: ${RAN[*]}; not run: ${left_out[*]}"; fi
+}
+
+run_release_check() { # It trusts only the committed records, so it runs what CI will run.
+  local lane unchanged
+  for lane in ${LANES[check]}; do
+    say "check: $lane"
+    if lane_tool records proves "$lane"; then
+      echo "NOT RUN: tests/lanes/passed/$lane says that it has passed with these inputs. To run it: .ci/run $lane"
+    else
+      run_lane "$lane"
+    fi
+  done
+  report_lanes check
+  fail_unless_lanes_passed
+  mapfile -t unchanged < <(lanes_not_run check)
+  if [ "${#unchanged[@]}" -eq 0 ]; then say "all lanes passed"
+  else say "the lanes that ran passed; not run, because their inputs are unchanged: ${unchanged[*]}"; fi
+}
+
+run_soak() { # SECONDS: the lanes that are due and fit into that time
+  local end=$((SECONDS + $1)) lanes lane left
+  while
+    mapfile -t lanes < <(lanes_not_run soak)
+    lane=$(lane_tool soak_plan --next-within=$((end - SECONDS)) "$SOAK_MINUTES" "${lanes[@]}") ||
+      fail "cannot choose the next lane"
+    [ -n "$lane" ]
+  do
+    say "soak: $lane"
+    run_lane "$lane" $((end - SECONDS))
+  done
+  report_lanes soak
+  read -ra lanes <<<"${LANES[soak]}"
+  left=$(lane_tool soak_plan "$SOAK_MINUTES" "${lanes[@]}")
+  [ -z "$left" ] || { say "left, the stalest first"; echo "$left"; }
+  fail_unless_lanes_passed
+  if [ -z "$left" ]; then say "all lanes have passed with these inputs"
+  else say "no lane failed in this run, but $(wc -l <<<"$left") of ${#lanes[@]} are left: run ./dev soak again, or give it more minutes"; fi
 }
