@@ -2,10 +2,11 @@
 """Measures the figures of bench/results.md, the performance page and the README, and writes them.
 
 Without a PART, it measures those that have no results for these sources on this machine, so it
-resumes after an interruption. The pages are written once all parts have such results.
-The part sustained runs only if it is named, and writes a file of tables."""
+resumes after an interruption. The pages are written once all parts have such results, except
+those of --keep. The part sustained runs only if it is named, and writes a file of tables."""
 import argparse
 import contextlib
+import dataclasses
 import pathlib
 import sys
 import time
@@ -22,7 +23,8 @@ from .runner import ROOT, TOOLS, Runner
 class Measurement:
     """A trial has its own folder, which also stands in for the repository's root."""
 
-    def __init__(self, trial: pathlib.Path | None, programs: pathlib.Path | None) -> None:
+    def __init__(self, trial: pathlib.Path | None, programs: pathlib.Path | None,
+                 kept: Sequence[str] = ()) -> None:
         self._is_trial, self._builds = trial is not None, programs is None
         self._root = trial or ROOT
         self._runner = Runner(programs or ROOT / ("build/trial/bin" if trial else "build/release/bin"),
@@ -35,9 +37,17 @@ class Measurement:
         self._machine = conditions.describe_machine(self._runner.folder)
         # Parts collect outside the repository, so that its results are always one set.
         self._progress = self._runner.folder / "progress.json"
-        self._results: Results = {
-            name: result for path in (self._root / RESULTS, self._progress)
-            for name, result in read_results(path).items() if self._is_current(name, result)}
+        self._published = read_results(self._root / RESULTS)
+        saved = [*self._published.items(), *read_results(self._progress).items()]
+        self._results: Results = {name: self._last_of(name, saved) for name in kept}
+        self._results |= {name: dataclasses.replace(result, is_kept=False)
+                          for name, result in saved if self._is_current(name, result)}
+
+    def _last_of(self, name: str, saved: list[tuple[str, Result]]) -> Result:
+        result = dict(saved).get(name)
+        if not result or result.sizes != PARTS[name].sizes(self._is_trial):
+            raise FiguresError(f"cannot keep {name}, which has no results at today's sizes: measure it")
+        return dataclasses.replace(result, is_kept=True)
 
     def _is_current(self, name: str, result: Result) -> bool:
         return name in ALL_PARTS and (result.sources, result.machine, result.sizes) == (
@@ -64,7 +74,7 @@ class Measurement:
                   flush=True)
             try:
                 self._results[name] = self._measure_part(name)
-                write_results(self._progress, self._results)
+                write_results(self._progress, read_results(self._progress) | {name: self._results[name]})
             except FiguresError as error:
                 print(f"{name}: {error}", file=sys.stderr, flush=True)
                 failed.append(name)
@@ -86,6 +96,10 @@ class Measurement:
 
     def write_pages(self) -> None:
         results = {name: self._results[name] for name in PARTS}
+        if all(result.is_kept for result in results.values()):
+            if not self._published:
+                raise FiguresError(f"--keep names every part, and {RESULTS} has none: measure one")
+            results = self._published  # Nothing is new, so the pages are only rendered again.
         files = render(self._root, results)
         for path in (self._root / RESULTS, *files):
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -111,6 +125,8 @@ def parse_arguments() -> argparse.Namespace:
 
     parser = argparse.ArgumentParser("./dev figures", description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(ALL_PARTS))
+    parser.add_argument("--keep", nargs="+", default=[], choices=PARTS, metavar="PART",
+                        help="show the last results of these parts, marked with their origin")
     parser.add_argument("--trial", type=path, metavar="FOLDER",
                         help="run at tiny sizes on any machine, and write only to this folder")
     parser.add_argument("--programs", type=path, metavar="FOLDER",
@@ -129,7 +145,7 @@ def main() -> None:
     options = parse_arguments()
     interrupt_on_signals()
     try:
-        run(options.parts, Measurement(options.trial, options.programs))
+        run(options.parts, Measurement(options.trial, options.programs, options.keep))
     except (FiguresError, OSError) as error:
         sys.exit(f"figures: {error}")
     except KeyboardInterrupt:

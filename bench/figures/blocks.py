@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from . import markdown, rivals
 from .comparisons import RECORD_ROWS, SPACE, Table, engine_table, large_size, record_rows, rival
 from .markdown import median, number, percent, side_by_side
+from .origins import current, machine_of, mark_of, release_of
 from .parts import DEFAULT_MEMORY_MIB, DEFAULT_TICK_MS
 from .record_sets import SETS, SMALL_SETS
-from .results import RESULTS, Result, Results
-from .runner import ROOT
+from .results import Result, Results
 
 EARLIER_METHOD = """
 
@@ -28,34 +28,24 @@ def runs_of(count: float) -> str:
     return "one run" if count == 1 else f"medians of {count} interleaved runs"
 
 
-def machine_of(result: Result) -> str:
-    return "{cores} cores ({cpu}) with {memory_gib} GiB of memory".format(**result.machine)
-
-
-def release_of(result: Result, path_to_root: str = "") -> str:
-    """Users' pages number only the current release. The results have the number of any other."""
-    if f"project(firn VERSION {result.version} " in (ROOT / "CMakeLists.txt").read_text("utf-8"):
-        return f"Firn {result.version}"
-    return f"Firn ([an earlier version]({path_to_root}{RESULTS}))"
-
-
 def conditions(results: Results) -> str:
-    engine = results["engine"]
-    syncs = engine.runs["fillsync over a raw loop"]["raw_sync_p50_us"]["firn"]
-    return (f"All figures are for the release build of {release_of(engine, '../')}, on "
-            f"{machine_of(engine)},\n{engine.machine['system']} and "
-            f"{engine.machine['file_system']}. The disk syncs 4 KiB in {median(syncs)} µs.")
+    latest = current(results)
+    which = "Figures without a footnote" if any(each.is_kept for each in results.values()) else "All figures"
+    syncs = results["engine"].runs["fillsync over a raw loop"]["raw_sync_p50_us"]["firn"]
+    return (f"{which} are for the release build of {release_of(latest, '../')}, on "
+            f"{machine_of(latest)},\n{latest.machine['system']} and {latest.machine['file_system']}. "
+            f"The disk syncs 4 KiB in {median(syncs)} µs{mark_of(results, 'engine')}.")
 
 
-def describe_sets(result: Result, names: Sequence[str]) -> tuple[str, str]:
+def describe_sets(results: Results, part: str, names: Sequence[str]) -> tuple[str, str]:
     """Returns a caption, and a table of Firn's own figures."""
     def of_sets(figure: str) -> list[float]:
-        return [statistics.median(result.runs[name][figure]["firn"]) for name in names]
+        return [statistics.median(results[part].runs[name][figure]["firn"]) for name in names]
 
     data = of_sets("data bytes")
-    caption = (f"Figures are {runs_of(result.sizes['repeats'])}. The *small budget* is a "
+    caption = (f"Figures are {runs_of(results[part].sizes['repeats'])}. The *small budget* is a "
                f"fifth of the data: {min(data) / 5e6:.0f} to {max(data) / 5e6:.0f} MB.")
-    return caption, markdown.table(["set", *names], [
+    return caption, markdown.table([f"set{mark_of(results, part)}", *names], [
         ["mean record, bytes", *map(number, of_sets("record bytes"))],
         ["data, MB", *(number(size / 1e6) for size in data)],
         ["on Firn's disk", *map(percent, of_sets(SPACE))],
@@ -64,7 +54,7 @@ def describe_sets(result: Result, names: Sequence[str]) -> tuple[str, str]:
 
 
 def records(results: Results, tables: dict[str, Table]) -> str:
-    caption, sets = describe_sets(results["records"], SETS)
+    caption, sets = describe_sets(results, "records", SETS)
     return "\n\n".join([
         f"{caption}\nThe rows with "
         f"{large_size(results)} are {runs_of(results['large-records'].sizes['repeats'])} on copies "
@@ -74,7 +64,7 @@ def records(results: Results, tables: dict[str, Table]) -> str:
 
 def small_records(results: Results, tables: dict[str, Table]) -> str:
     return "\n\n".join([
-        *describe_sets(results["small-records"], SMALL_SETS),
+        *describe_sets(results, "small-records", SMALL_SETS),
         *(markdown.ratios_by_set(tables[name]) for name in ("small-lz4", "small-zstd"))])
 
 
@@ -88,12 +78,12 @@ def beside_previous(results: Results) -> str:
                         side_by_side(engine_table(results, "previous"))])
 
 
-def archive_blocks(result: Result, compared: Table) -> dict[str, str]:
+def archive_blocks(results: Results, compared: Table) -> dict[str, str]:
     def values(name: str, figure: str) -> list[float]:
-        return result.runs[name][figure]["firn"]
+        return results["archive"].runs[name][figure]["firn"]
 
-    sizes = result.sizes
-    loss = markdown.table(["puts a second", "least lost, s", "most lost, s"], (
+    sizes, mark = results["archive"].sizes, mark_of(results, "archive")
+    loss = markdown.table([f"puts a second{mark}", "least lost, s", "most lost, s"], (
         [label, *(number(pick(values(f"destroyed at {rate} puts/s", "lost_s")))
                   for pick in (min, max))]
         for rate, label in (("10000", "10,000"), ("500000", "500,000"), ("peak", "at full speed"))))
@@ -103,7 +93,7 @@ def archive_blocks(result: Result, compared: Table) -> dict[str, str]:
             f"The proxy adds {sizes['delay']} ms to each request. Figures are "
             f"{runs_of(sizes['repeats'])}, with {sizes['entries']:,} random keys.\n\n"
             f"{side_by_side(compared)}\n\nA destroyed machine loses its last writes:\n\n{loss}",
-        "cold": markdown.table([f"{sizes['gigabytes']:g} GB of data", "Firn"], (
+        "cold": markdown.table([f"{sizes['gigabytes']:g} GB of data{mark}", "Firn"], (
             [label, median(values(name, figure))] for label, name, figure in (
                 ("random get, µs", cold, "cold_get_us"),
                 ("requests for a random get, mean", cold, "cold_get_requests"),
@@ -115,8 +105,8 @@ def archive_blocks(result: Result, compared: Table) -> dict[str, str]:
                 ("requests for that open", empty, "requests"),
                 ("downloads for that open, MB", empty, "downloaded_mb")))),
         "transfers": markdown.table(
-            [f"{sizes['megabytes']} MB of data", "uploaded", "downloaded", "peak size of the tables",
-             "local peak, GB"],
+            [f"{sizes['megabytes']} MB of data{mark}", "uploaded", "downloaded",
+             "peak size of the tables", "local peak, GB"],
             ([label, *(median(values(f"{sizes['megabytes']}MB, {name}", figure))
                        for figure in ("uploaded_each", "downloaded_each", "tables_peak_each",
                                       "local_peak_gb"))]
@@ -171,7 +161,7 @@ def cluster_blocks(results: Results) -> dict[str, str]:
 def result_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
     return {"conditions": conditions(results), "records": records(results, tables),
             "small-records": small_records(results, tables), "previous": beside_previous(results),
-            **archive_blocks(results["archive"], tables["archive"]),
+            **archive_blocks(results, tables["archive"]),
             **{name: f"{caption}\n\n{side_by_side(tables[name])}"
                for name, caption in captions(results).items()},
             **cluster_blocks(results)}

@@ -9,6 +9,8 @@ from xml.sax.saxutils import escape
 
 from .comparisons import Row, Table
 from .markdown import ratio
+from .origins import footnotes
+from .results import Results
 
 CHART_TEXT = "Ratios of Firn to RocksDB, LMDB, etcd, Valkey and PostgreSQL"
 # The rows of each group, by table. A group also shows its worst row.
@@ -75,7 +77,7 @@ class Axis:
 
     def bar(self, row: Row, y: int) -> list[str]:
         start, end = sorted((self.x(1), self.x(row.ratio)))
-        return [text(LABELS_END, y + 4, row.label, "end"),
+        return [text(LABELS_END, y + 4, row.label + row.mark, "end"),
                 f'<rect class="{"better" if row.ratio >= 1 else "worse"}" x="{start}" y="{y - 6}" '
                 f'width="{end - start:.1f}" height="12"/>',
                 *(f'<circle cx="{self.x(pair.ratio)}" cy="{y}" r="2"/>'
@@ -83,7 +85,7 @@ class Axis:
                 text(VALUES_END, y + 4, f"{ratio(row.ratio)}×", "end")]
 
 
-def draw_chart(tables: dict[str, Table]) -> str:
+def draw_chart(results: Results, tables: dict[str, Table]) -> str:
     groups = {f"{title}, beside {tables[next(iter(chosen))].rival}": choose_rows(chosen, tables)
               for title, chosen in GROUPS}
     axis = Axis([pair.ratio for rows in groups.values() for row in rows
@@ -96,7 +98,10 @@ def draw_chart(tables: dict[str, Table]) -> str:
             y += LINE
             shapes += axis.bar(row, y)
     bottom = y + LINE // 2
-    height = bottom + 30
+    marks = "".join(row.mark for rows in groups.values() for row in rows)
+    notes = ["A dot is one set of records, and its bar is their geometric mean. "
+             "Each group includes its worst row.", *footnotes(results, marks, is_for_users=True)]
+    height = bottom + 12 + LINE * len(notes)
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" '
         f'viewBox="0 0 {WIDTH} {height}" role="img">',
@@ -105,6 +110,5 @@ def draw_chart(tables: dict[str, Table]) -> str:
         text(axis.x(1) - 8, 18, "← Firn is worse", "end"),
         text(axis.x(1) + 8, 18, "Firn is better →", "start"),
         *axis.grid(bottom), *shapes,
-        text(12, height - 10, "A dot is one set of records, and its bar is their geometric mean. "
-             "Each group includes its worst row.", "start", "note"),
+        *(text(12, bottom + 2 + LINE * line, note, "start", "note") for line, note in enumerate(notes, 1)),
         "</svg>", ""])

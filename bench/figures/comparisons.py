@@ -6,6 +6,7 @@ import operator
 import statistics
 from collections.abc import Sequence
 
+from .origins import mark_of
 from .record_sets import LARGE_SETS, SETS, SMALL_SETS
 from .results import FiguresError, Results
 
@@ -62,6 +63,7 @@ class Pair:
 class Row:
     label: str
     pairs: dict[str, Pair]  # By record set. Other rows have one, without a name.
+    mark: str = ""  # Of a kept part.
 
     def __post_init__(self) -> None:
         for pair in self.pairs.values():
@@ -109,7 +111,8 @@ def record_rows(results: Results, part: str, engine: str, figures: dict[str, str
         return Pair(systems[firn], min(rivals, key=statistics.median))
 
     sets = {"large-records": LARGE_SETS, "small-records": SMALL_SETS}.get(part, SETS)
-    return [Row(label, {name: pair(results[part].runs[name][figure]) for name in sets})
+    return [Row(label, {name: pair(results[part].runs[name][figure]) for name in sets},
+                mark_of(results, part))
             for label, figure in figures.items()]
 
 
@@ -155,11 +158,12 @@ class RowMaker:
 
     def __init__(self, results: Results, part: str, other: str, firn: str = "firn") -> None:
         self._runs, self._other, self._firn = results[part].runs, other, firn
+        self._mark = mark_of(results, part)
 
     def __call__(self, label: str, name: str, figure: str, scale: float = 1) -> Row:
         firn, other = ([value * scale for value in self._runs[name][figure][system]]
                        for system in (self._firn, self._other))
-        return Row(label, {"": Pair(firn, other, is_rate=label.endswith("a second"))})
+        return Row(label, {"": Pair(firn, other, is_rate=label.endswith("a second"))}, self._mark)
 
 
 def engine_table(results: Results, other: str = "rocksdb") -> Table:
@@ -200,7 +204,7 @@ def archive_table(results: Results) -> Table:
     def row(label: str, bucket: str, figure: str) -> Row:
         runs = results["archive"].runs
         return Row(label, {"": Pair(runs[bucket][figure]["firn"],
-                                    runs["no archive"][figure]["firn"])})
+                                    runs["no archive"][figure]["firn"])}, mark_of(results, "archive"))
 
     return Table("The archive", "Firn without an archive", [
         row("put at full speed, µs", "discarding bucket", "put_us"),

@@ -46,13 +46,13 @@ def table(head: Sequence[str], lines: Iterable[Sequence[str]], text_columns: int
 
 def side_by_side(compared: Table) -> str:
     return table(["measured", "Firn", compared.rival, "ratio", "spread"], (
-        [row.label, median(row.pairs[""].firn), median(row.pairs[""].rival),
+        [row.label + row.mark, median(row.pairs[""].firn), median(row.pairs[""].rival),
          lowest_ratio(row.pairs[""]), percent(row.spread)] for row in compared.rows))
 
 
 def ratios_by_set(compared: Table) -> str:
     sets = compared.sets
     return table([f"beside {compared.rival}", *sets, "mean", "spread"], (
-        [row.label,
+        [row.label + row.mark,
          *(lowest_ratio(row.pairs[name]) if name in row.pairs else "" for name in sets),
          ratio(row.ratio), percent(row.spread)] for row in compared.rows))

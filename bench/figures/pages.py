@@ -6,6 +6,7 @@ import re
 from .blocks import result_blocks
 from .chart import draw_chart
 from .comparisons import performance_tables
+from .origins import footnotes
 from .results import FiguresError, Results, require_one_set
 from .rivals import rival_tables
 from .summaries import performance_blocks, readme_blocks
@@ -30,12 +31,19 @@ def fill(path: pathlib.Path, blocks: dict[str, str]) -> str:
     return BLOCK.sub(lambda found: marked(found[1], blocks[found[1]]), page)
 
 
+def with_footnotes(results: Results, blocks: dict[str, str], is_for_users: bool) -> dict[str, str]:
+    return {name: "\n\n".join([block, *footnotes(results, block, is_for_users)])
+            for name, block in blocks.items()}
+
+
 def render(root: pathlib.Path, results: Results) -> dict[pathlib.Path, str]:
     """Returns the new content of each file."""
     require_one_set(results)
     tables = performance_tables(results) | rival_tables(results)
-    pages = {root / "bench/results.md": result_blocks(results, tables),
+    full = root / "bench/results.md"
+    pages = {full: result_blocks(results, tables),
              root / "docs/performance.md": performance_blocks(results, tables),
              root / "README.md": readme_blocks(results, tables)}
-    return {root / "docs/performance.svg": draw_chart(tables),
-            **{path: fill(path, blocks) for path, blocks in pages.items()}}
+    return {root / "docs/performance.svg": draw_chart(results, tables),
+            **{path: fill(path, with_footnotes(results, blocks, is_for_users=path != full))
+               for path, blocks in pages.items()}}

@@ -25,6 +25,7 @@ class Result:
     sizes: Sizes
     seconds: int
     runs: Runs
+    is_kept: bool = False  # The pages show it beside parts of later sources, or of another machine.
 
 
 Results = dict[str, Result]  # By part.
@@ -52,11 +53,13 @@ def read_results(path: pathlib.Path) -> Results:
 
 
 def require_one_set(results: Results) -> None:
-    """Checks that all parts had the same product, machine and rivals."""
+    """Checks that all parts had the same rivals and, unless they are kept, product and machine."""
     first: dict[str, tuple[str, Any]] = {}
     for part, result in results.items():
-        for name, value in {"sources": result.sources, "machine": result.machine,
-                            **result.rivals}.items():
+        facts = {"sources": result.sources, "machine": result.machine, **result.rivals}
+        for name, value in facts.items():
+            if result.is_kept and name in ("sources", "machine", "previous"):
+                continue
             other, expected = first.setdefault(name, (part, value))
             if value != expected:
                 raise FiguresError(f"the parts {other} and {part} differ in {name} ({expected} and "

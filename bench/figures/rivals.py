@@ -4,6 +4,7 @@ import dataclasses
 
 from . import markdown
 from .comparisons import RIVAL_NAMES, Pair, Row, Table, rival
+from .origins import mark_of
 from .results import Results
 
 RATE = "operations_per_second"
@@ -88,7 +89,8 @@ def rival_tables(results: Results) -> dict[str, Table]:
     tables = {}
     for block, section in SECTIONS.items():
         for system in RIVALS:
-            rows = [Row(section.labels[name], {"": pair_of(results, runs, system)})
+            rows = [Row(section.labels[name], {"": pair_of(results, runs, system)},
+                        mark_of(results, "rivals"))
                     for name, runs in rates_of(results, section).items() if system in runs]
             if rows:
                 tables[f"{block}-{system}"] = Table(section.heading, rival(results, system), rows)
@@ -112,15 +114,16 @@ def rates_table(results: Results, section: Section) -> str:
         row = Row(section.labels[name], {"": min(pairs, key=lambda pair: pair.ratio)})
         lines.append([row.label, f"`{name}`", *median_cells(rates, name),
                       markdown.lowest_ratio(*pairs), markdown.percent(row.spread)])
-    return markdown.table([f"{section.unit} a second", "row", *systems_in(rates).values(),
-                           "ratio", "spread"], lines, 2)
+    return markdown.table([f"{section.unit} a second{mark_of(results, 'rivals')}", "row",
+                           *systems_in(rates).values(), "ratio", "spread"], lines, 2)
 
 
 def round_trips_table(results: Results) -> str:
     """Is empty if the benchmark could not create zones."""
     runs = results["rivals"].runs
     counts = {label: runs[name]["round_trips"] for name, label in ZONE_LABELS.items() if name in runs}
-    return markdown.table(["round trips between zones", *systems_in(counts).values()], (
+    title = f"round trips between zones{mark_of(results, 'rivals')}"
+    return markdown.table([title, *systems_in(counts).values()], (
         [label, *(f"{min(counts[label][system]):.1f}" for system in systems_in(counts))]
         for label in counts)) if counts else ""
 
@@ -136,5 +139,5 @@ def costs_table(results: Results) -> str:
         ("CPU of the client for a get in `get-threads`, µs", "get-threads", "client_cpu_us"),
         ("latency of a lone get after a burst, relative to any other", "get-after-burst",
          "p50_over_reference")) if figure != "system_calls" or figure in runs[name]}
-    return markdown.table(["cost", *systems_in(costs).values()],
+    return markdown.table([f"cost{mark_of(results, 'rivals')}", *systems_in(costs).values()],
                           ([label, *median_cells(costs, label)] for label in costs))

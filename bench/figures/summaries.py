@@ -4,9 +4,9 @@ import dataclasses
 import statistics
 
 from . import markdown, rivals
-from .blocks import machine_of, release_of
 from .comparisons import CLEAR_WIN_FROM, Table
 from .markdown import median, number, ratio
+from .origins import current, machine_of, mark_of, release_of
 from .results import Results
 
 Tables = dict[str, Table]
@@ -54,21 +54,21 @@ def in_words(value: float, cost: str = "") -> str:
 
 
 def public_space(table: Table) -> str:
+    row = table.row("space")
     return in_words(statistics.geometric_mean(
-        pair.ratio for name, pair in table.row("space").pairs.items() if name != GENERATED_SET),
-        "space")
+        pair.ratio for name, pair in row.pairs.items() if name != GENERATED_SET), "space") + row.mark
 
 
 def line(tables: Tables, figure: Figure) -> list[str]:
-    table = tables[figure.table]
-    return [figure.text, table.rival, in_words(table.row(figure.label).ratio, figure.cost)]
+    row = tables[figure.table].row(figure.label)
+    return [figure.text, tables[figure.table].rival, in_words(row.ratio, figure.cost) + row.mark]
 
 
 def embedded(tables: Tables) -> str:
     compared = [tables[name] for name in ("lz4", "zstd", "lmdb")]
 
     def speeds(label: str) -> list[str]:
-        return [next((in_words(row.ratio) for row in table.rows if row.label == label), "")
+        return [next((in_words(row.ratio) + row.mark for row in table.rows if row.label == label), "")
                 for table in compared]
 
     return markdown.table(["Firn beside", *(table.rival for table in compared)], [
@@ -81,7 +81,7 @@ def embedded(tables: Tables) -> str:
 
 def beside_etcd(results: Results, tables: Tables) -> str:
     pods = f"{results['pods'].sizes['pods']:,} pods"
-    pairs = {text: tables[name].row(label).pairs[""] for text, name, label in (
+    pairs = {text + mark_of(results, name): tables[name].row(label).pairs[""] for text, name, label in (
         ("puts a second", "cluster", "64 in flight: puts a second"),
         ("gets a second", "cluster", "64 in flight: gets a second"),
         ("p99 of a put, ms", "cluster", "64 in flight: p99 of a put, ms"),
@@ -98,7 +98,8 @@ def beside_valkey_and_postgres(tables: Tables) -> str:
 
     def rates(label: str) -> list[str]:
         first, second = (table.row(label).pairs[""] for table in (valkey, postgres))
-        return [label, median(first.firn), median(first.rival), median(second.rival)]
+        return [label + valkey.row(label).mark, median(first.firn), median(first.rival),
+                median(second.rival)]
 
     return markdown.table(["records a second", "Firn", valkey.rival, postgres.rival], (
         rates(labels[name]) for name in ("put", "put-connections", "put-threads",
@@ -110,11 +111,13 @@ def archive(results: Results, tables: Tables) -> str:
     lost = max(max(figures["lost_s"]["firn"]) for name, figures in results["archive"].runs.items()
                if name.startswith("destroyed at "))
     cold = results["archive"].runs[f"{results['archive'].sizes['gigabytes']:g}GB, a tenth local"]
-    return (f"At full speed, a put takes {median(put.firn)} µs with an archive, and "
-            f"{median(put.rival)} µs without one.\nA destroyed machine lost at most its last "
-            f"{number(lost)} s of writes.\nA get of cold data takes "
-            f"{number(statistics.median(cold['cold_get_us']['firn']) / 1000)} ms from a bucket with "
-            f"a latency of {results['archive'].sizes['delay']} ms.")
+    sentences = [
+        f"At full speed, a put takes {median(put.firn)} µs with an archive, and "
+        f"{median(put.rival)} µs without one",
+        f"A destroyed machine lost at most its last {number(lost)} s of writes",
+        f"A get of cold data takes {number(statistics.median(cold['cold_get_us']['firn']) / 1000)} ms "
+        f"from a bucket with a latency of {results['archive'].sizes['delay']} ms"]
+    return "\n".join(f"{sentence}{mark_of(results, 'archive')}." for sentence in sentences)
 
 
 def losses(tables: Tables) -> str:
@@ -133,8 +136,8 @@ def losses(tables: Tables) -> str:
 
 
 def machine(results: Results, path_to_root: str = "") -> str:
-    return (f"{release_of(results['records'], path_to_root)} at its default options, on "
-            f"{machine_of(results['records'])}.")
+    return (f"{release_of(current(results), path_to_root)} at its default options, on "
+            f"{machine_of(current(results))}.")
 
 
 def performance_blocks(results: Results, tables: Tables) -> dict[str, str]:

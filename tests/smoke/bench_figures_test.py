@@ -85,7 +85,7 @@ def test_the_pages_show_the_committed_results():
 @pytest.mark.parametrize("current, name", [("1.0.0", "Firn 1.0.0"), ("1.1.0", "an earlier version")])
 def test_only_figures_of_this_release_have_its_number(tmp_path, results, monkeypatch, current, name):
     (tmp_path / "CMakeLists.txt").write_text(f"project(firn VERSION {current} LANGUAGES CXX)")
-    monkeypatch.setattr("bench.figures.blocks.ROOT", tmp_path)
+    monkeypatch.setattr("bench.figures.origins.ROOT", tmp_path)
     files = rendered(tmp_path, results)
     assert all(name in files[page] for page in ("README.md", "performance.md", "results.md"))
 
@@ -306,6 +306,52 @@ def test_parts_of_different_origins_make_no_page(tmp_path, results, change, what
         pages.render(tmp_path, results)
 
 
+def keep(results, part, **changes):
+    results[part] = dataclasses.replace(results[part], is_kept=True, **changes)
+
+
+def test_a_kept_part_has_its_version_and_machine_on_every_page(tmp_path, results):
+    keep(results, "pods", version="0.9.0", sources="old", machine=MACHINE | {"cpu": "6502"})
+    keep(results, "records", sources="before a fix")
+    files = rendered(tmp_path, results)
+    elsewhere = "on another machine: 2 cores (6502) with 8 GiB of memory."
+    assert f"‡ Measured with Firn 0.9.0, {elsewhere}" in files["results.md"]
+    for page in ("README.md", "performance.md", "performance.svg"):
+        assert f"‡ Measured with an earlier release, {elsewhere}" in files[page]
+        assert "† Measured with an earlier build of Firn 1.0.0." in files[page]
+    for line in ("| 50% of the space † |", "| 50% of the peak RSS ‡ |", "| etcd 3.7.1 | 2.0× as fast |"):
+        assert line in files["README.md"]
+    assert "| cached: get † |" in files["results.md"] and "| 1.3 GB: get |" in files["results.md"]
+
+
+@pytest.mark.parametrize("part", PARTS)
+def test_every_figure_of_a_kept_part_has_a_mark(tmp_path, results, part):
+    """A figure is that part's if it changes with the part's runs. Its table's head may have the mark."""
+    def unmarked_lines():
+        pages_text = (text for name, text in rendered(tmp_path, results).items() if name.endswith(".md"))
+        return [line for text in pages_text for paragraph in text.split("\n\n")
+                if not re.match(r"\|[^|]*† \|.*\n\|---", paragraph)
+                for line in paragraph.splitlines() if "†" not in line and "small budget*" not in line]
+
+    keep(results, part, sources="old")
+    before = unmarked_lines()
+    for figures in results[part].runs.values():
+        for figure, systems in figures.items():
+            for system in [system for system in systems if "firn" in system and figure != "failed"]:
+                systems[system] = [value * 1.2 for value in systems[system]]
+    assert unmarked_lines() == before
+
+
+def test_a_kept_part_needs_the_same_rivals_and_one_of_few_origins(tmp_path, results):
+    keep(results, "pods", rivals={"etcd": "3.7.0"})
+    with pytest.raises(FiguresError, match="records and pods differ in etcd"):
+        pages.render(tmp_path, results)
+    for index, part in enumerate(("pods", "node", "load", "engine", "cluster")):
+        keep(results, part, version=f"0.{index}.0", rivals=RIVALS)
+    with pytest.raises(FiguresError, match="more than 4 versions or machines"):
+        pages.render(tmp_path, results)
+
+
 def test_a_figure_of_zero_makes_no_page(tmp_path, results):
     results["engine"].runs["fillsync"]["us_per_op"]["firn"] = [0]
     with pytest.raises(FiguresError, match="synced to disk.* measured nothing"):
@@ -370,10 +416,10 @@ def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
             for row, figures in results[name].runs.items() for figure, systems in figures.items()
             for system, values in systems.items() for value in values])
 
-    def run(*parts):
+    def run(*parts, kept=()):
         measured.clear()
         programs = pathlib.Path(os.environ["FIRN_PROGRAM"]).parent
-        command.run(parts, command.Measurement(tmp_path, programs))
+        command.run(parts, command.Measurement(tmp_path, programs, kept))
         return measured
 
     for name, part in PARTS.items():
@@ -402,6 +448,19 @@ def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
     (tmp_path / "progress.json").unlink()
     assert run() == ["load", "node", "cluster"]
 
+    def kept_parts():
+        return [name for name, result in read_results(tmp_path / command.RESULTS).items() if result.is_kept]
+
+    monkeypatch.setattr(conditions, "product_digest", lambda _: "after a change")
+    assert run(kept=list(PARTS)) == kept_parts() == []
+    assert run(kept=["load", "pods"]) == [name for name in PARTS if name not in ("load", "pods")]
+    assert kept_parts() == ["load", "pods"]
+    assert "† Measured with an earlier build" in (tmp_path / "README.md").read_text("utf-8")
+    assert run(kept=["load", "engine"]) == ["pods"] and kept_parts() == ["load"]
+    monkeypatch.setitem(PARTS, "load", dataclasses.replace(PARTS["load"], trial={"runs": 9}))
+    with pytest.raises(FiguresError, match="cannot keep load, which has no results at today's sizes"):
+        run(kept=["load"])
+
 
 def test_an_extra_part_writes_its_tables_and_no_page_waits_for_it(tmp_path, monkeypatch):
     monkeypatch.setitem(EXTRA_PARTS, "sustained", dataclasses.replace(
@@ -414,7 +473,7 @@ def test_an_extra_part_writes_its_tables_and_no_page_waits_for_it(tmp_path, monk
 
 @pytest.mark.parametrize("arguments, message", [
     (["nosuch"], "unknown part 'nosuch'"), (["--programs", "bin"], "--programs needs --trial"),
-    (["--trial", "."], "needs a folder of its own")])
+    (["--keep", "sustained"], "invalid choice"), (["--trial", "."], "needs a folder of its own")])
 def test_wrong_arguments_are_refused(arguments, message):
     done = subprocess.run([sys.executable, "-m", "bench.figures", *arguments], cwd=ROOT,
                           capture_output=True, text=True, check=False)
