@@ -64,8 +64,9 @@ class Measurement:
         if self._builds:  # The machine may still be busy.
             print(f"building; the output of all programs is in {self._runner.folder}/log", flush=True)
             self._runner.build_firn("dev" if self._is_trial else "release")
-        if not self._is_trial and any(ALL_PARTS[name].needs_previous for name in names):
-            self._runner.build_previous()
+        for build in dict.fromkeys(ALL_PARTS[name].build_previous for name in names):
+            if build and not self._is_trial:
+                build(self._runner)
         failed = []
         for name in names:
             if not self._is_trial:

@@ -4,11 +4,13 @@ import statistics
 from collections.abc import Sequence
 
 from . import markdown, rivals
-from .comparisons import RECORD_ROWS, SPACE, Table, engine_table, large_size, record_rows, rival
+from .comparisons import SPACE, Table, large_size, rival
 from .markdown import median, number, percent, side_by_side
+from .mirrors import mirror_block
 from .origins import current, machine_of, mark_of, release_of
 from .parts import DEFAULT_MEMORY_MIB, DEFAULT_TICK_MS
 from .record_sets import SETS, SMALL_SETS
+from .releases import beside_previous
 from .results import Result, Results
 
 EARLIER_METHOD = """
@@ -29,8 +31,8 @@ def runs_of(count: float) -> str:
 
 
 def conditions(results: Results) -> str:
-    latest = current(results)
-    which = "Figures without a footnote" if any(each.is_kept for each in results.values()) else "All figures"
+    latest, has_kept = current(results), any(result.is_kept for result in results.values())
+    which = "Figures without a footnote" if has_kept else "All figures"
     syncs = results["engine"].runs["fillsync over a raw loop"]["raw_sync_p50_us"]["firn"]
     return (f"{which} are for the release build of {release_of(latest, '../')}, on "
             f"{machine_of(latest)},\n{latest.machine['system']} and {latest.machine['file_system']}. "
@@ -68,16 +70,6 @@ def small_records(results: Results, tables: dict[str, Table]) -> str:
         *(markdown.ratios_by_set(tables[name]) for name in ("small-lz4", "small-zstd"))])
 
 
-def beside_previous(results: Results) -> str:
-    """These tables stay out of the summaries, which are about rivals."""
-    if "previous" not in results["engine"].rivals:
-        return ""
-    real = Table("Real records", rival(results, "previous"),
-                 record_rows(results, "records", "previous", RECORD_ROWS))
-    return "\n\n".join(["### Beside the previous release", markdown.ratios_by_set(real),
-                        side_by_side(engine_table(results, "previous"))])
-
-
 def archive_blocks(results: Results, compared: Table) -> dict[str, str]:
     def values(name: str, figure: str) -> list[float]:
         return results["archive"].runs[name][figure]["firn"]
@@ -88,6 +80,8 @@ def archive_blocks(results: Results, compared: Table) -> dict[str, str]:
                   for pick in (min, max))]
         for rate, label in (("10000", "10,000"), ("500000", "500,000"), ("peak", "at full speed"))))
     cold, empty = (f"{sizes['gigabytes']:g}GB, {row}" for row in ("a tenth local", "empty machine"))
+    joined = f"{sizes['gigabytes']:g}GB, new member"
+    joins = [("join of a cluster whose local limit is a quarter of the data, s", joined, "votes_s")]
     return {
         "archive":
             f"The proxy adds {sizes['delay']} ms to each request. Figures are "
@@ -103,7 +97,8 @@ def archive_blocks(results: Results, compared: Table) -> dict[str, str]:
                 ("peak RSS after a scan, MiB", cold, "rss_peak_mib"),
                 ("open and first get on an empty machine, s", empty, "first_get_s"),
                 ("requests for that open", empty, "requests"),
-                ("downloads for that open, MB", empty, "downloaded_mb")))),
+                ("downloads for that open, MB", empty, "downloaded_mb"),
+                *(joins if joined in results["archive"].runs else [])))),
         "transfers": markdown.table(
             [f"{sizes['megabytes']} MB of data{mark}", "uploaded", "downloaded",
              "peak size of the tables", "local peak, GB"],
@@ -155,7 +150,7 @@ def cluster_blocks(results: Results) -> dict[str, str]:
                   + (EARLIER_METHOD if rivals.has_earlier_method(results) else PAIRED_RATIOS),
         "round-trips": f"{ZONES}\n\n{round_trips}" if round_trips else "",
         **{name: rivals.rates_table(results, section) for name, section in rivals.SECTIONS.items()},
-        "costs": rivals.costs_table(results)}
+        "costs": rivals.costs_table(results), "mirror": mirror_block(results)}
 
 
 def result_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:

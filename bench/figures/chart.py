@@ -110,5 +110,6 @@ def draw_chart(results: Results, tables: dict[str, Table]) -> str:
         text(axis.x(1) - 8, 18, "← Firn is worse", "end"),
         text(axis.x(1) + 8, 18, "Firn is better →", "start"),
         *axis.grid(bottom), *shapes,
-        *(text(12, bottom + 2 + LINE * line, note, "start", "note") for line, note in enumerate(notes, 1)),
+        *(text(12, bottom + 2 + LINE * line, note, "start", "note")
+          for line, note in enumerate(notes, 1)),
         "</svg>", ""])

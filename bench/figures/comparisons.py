@@ -11,7 +11,7 @@ from .record_sets import LARGE_SETS, SETS, SMALL_SETS
 from .results import FiguresError, Results
 
 RIVAL_NAMES = {"rocksdb": "RocksDB", "lmdb": "LMDB", "etcd": "etcd", "kubernetes": "Kubernetes",
-               "valkey": "Valkey", "postgres": "PostgreSQL", "previous": "Firn"}
+               "valkey": "Valkey", "postgres": "PostgreSQL", "redis": "Redis", "previous": "Firn"}
 CLEAR_WIN_FROM = 1.1  # A smaller gain is within what runs vary.
 WATCHERS = 10_000  # Of bench/requests/load.go.
 SPACE, LOAD_CPU = "load and compaction: space / data", "load and compaction: CPU us"
@@ -213,8 +213,8 @@ def archive_table(results: Results) -> Table:
         row("get, µs", "discarding bucket", "get_us")])
 
 
-def node_table(results: Results) -> Table:
-    row = RowMaker(results, "node", "etcd")
+def node_table(results: Results, other: str = "etcd") -> Table:
+    row = RowMaker(results, "node", other)
     rows = []
     for client in ("clientv3", "h2load"):
         for kind in ("get", "put"):
@@ -222,13 +222,13 @@ def node_table(results: Results) -> Table:
             rows += [row(f"{client}: {kind}s a second", name, "requests_per_second"),
                      row(f"{client}: p99 of a {kind}, ms", name, "p99_ms"),
                      row(f"{client}: server CPU for a {kind}, µs", name, "server_cpu_us")]
-    return Table("One node", rival(results, "etcd"), [*rows, row(
+    return Table("One node", rival(results, other), [*rows, row(
         f"{WATCHERS:,} watchers of one key: events a second", "clientv3-watch",
         "requests_per_second", WATCHERS)])
 
 
-def cluster_table(results: Results) -> Table:
-    row = RowMaker(results, "cluster", "etcd")
+def cluster_table(results: Results, other: str = "etcd") -> Table:
+    row = RowMaker(results, "cluster", other)
     rows = []
     for kind in ("get", "put"):
         rows += [row(f"{count:,} in flight: {kind}s a second", f"{kind} {count}",
@@ -236,15 +236,15 @@ def cluster_table(results: Results) -> Table:
         rows += [row(f"64 in flight: p99 of a {kind}, ms", f"{kind} 64", "p99_us", 1e-3),
                  row(f"64 in flight: CPU of all nodes for a {kind}, µs", f"{kind} 64",
                      "server_cpu_us_per_op")]
-    return Table("A cluster", rival(results, "etcd"), [
+    return Table("A cluster", rival(results, other), [
         *rows, row("64 in flight: peak RSS of a node under puts, MiB", "put 64", "resident_peak_mib"),
         row("failover after kill -9 of the leader, ms", "failover", "unavailable_ms"),
         row("restart of a node after kill -9, ms", "restart", "restart_ms")])
 
 
-def pods_table(results: Results) -> Table:
-    row, rate = RowMaker(results, "pods", "etcd"), results["pods"].sizes["rate"]
-    return Table("Many pods", rival(results, "etcd"), [
+def pods_table(results: Results, other: str = "etcd") -> Table:
+    row, rate = RowMaker(results, "pods", other), results["pods"].sizes["rate"]
+    return Table("Many pods", rival(results, other), [
         row(label, "fast disk", figure) for label, figure in {
             "peak RSS, MiB": "peak RSS, MiB", "disk, MB": "on disk, MB",
             "peak: updates a second": "updates a second",

@@ -6,6 +6,7 @@ import re
 from .blocks import result_blocks
 from .chart import draw_chart
 from .comparisons import performance_tables
+from .mirrors import mirror_tables
 from .origins import footnotes
 from .results import FiguresError, Results, require_one_set
 from .rivals import rival_tables
@@ -39,7 +40,7 @@ def with_footnotes(results: Results, blocks: dict[str, str], is_for_users: bool)
 def render(root: pathlib.Path, results: Results) -> dict[pathlib.Path, str]:
     """Returns the new content of each file."""
     require_one_set(results)
-    tables = performance_tables(results) | rival_tables(results)
+    tables = performance_tables(results) | rival_tables(results) | mirror_tables(results)
     full = root / "bench/results.md"
     pages = {full: result_blocks(results, tables),
              root / "docs/performance.md": performance_blocks(results, tables),

@@ -115,42 +115,46 @@ def archive(runner: Runner, sizes: Sizes) -> Measured:
     versions = {"minio": version_of(installed("minio"))}
     return Measured(versions, runner.report(
         *script("archive/measure.py"), runner.programs / "firn-bench-archive",
-        "--steps", "rates", "loss", "fill", "cold", "empty", "transfers", *flags(sizes))["runs"])
+        "--steps", "rates", "loss", "fill", "cold", "empty", "transfers", "join",
+        *flags(sizes))["runs"])
 
 
 def node(runner: Runner, sizes: Sizes) -> Measured:
     etcd = runner.build_etcd()
-    return Measured({"etcd": version_of(etcd)}, runner.report(
-        *script("requests/measure.py"), runner.programs / "firn", "--folder", etcd.parent,
+    return with_previous(Measured({"etcd": version_of(etcd)}, runner.report(
+        *script("requests/measure.py"), runner.programs / "firn", runner.link_previous_firn(),
+        "--folder", etcd.parent,
         "--loads", "clientv3-get", "clientv3-put", "clientv3-watch", "h2load-get", "h2load-put",
-        *flags(sizes))["runs"])
+        *flags(sizes))["runs"]))
 
 
 def cluster(runner: Runner, sizes: Sizes) -> Measured:
     report = runner.report(
         runner.programs / "firn-bench-cluster", "--nodes", 3, "--api", "etcd",
         "--etcd", runner.build_etcd(), "--workload", "get,put,failover,restart",
-        "--in-flight", "1,64,1000", "--tick", DEFAULT_TICK_MS,
+        "--in-flight", "1,64,1000", "--tick", DEFAULT_TICK_MS, "--previous", runner.previous_firn.parent,
         "--memory", f"{DEFAULT_MEMORY_MIB}MiB", "--data", runner.data, *flags(sizes))
     for run in report["runs"]:
         run["figures"]["failed"] = sum(run["errors"].values()) + run["figures"].get("missing", 0)
-    return Measured(versions_in(report, "firn", "etcd"), report["runs"])
+    return with_previous(Measured(versions_in(report, "firn", "etcd"), report["runs"]))
 
 
 def pods(runner: Runner, sizes: Sizes) -> Measured:
     etcd, program = runner.build_etcd(), runner.build_pods()
     durations = ("duration", "compact-every", "quiet")
+    # All builds of Firn in one folder would share a store.
+    turns = {runner.data: (runner.programs / "firn", etcd),
+             runner.data / "previous": (runner.link_previous_firn(),)}
     runs = []
-    for _ in range(int(sizes["runs"])):  # The first fills the stores.
+    for folder, servers in [*turns.items()] * int(sizes["runs"]):  # The first runs fill the stores.
         runs += runner.report(
-            program, "--steps", "update,restart,list,compact", "--data", runner.data,
+            program, "--steps", "update,restart,list,compact", "--data", folder,
             "--memory", f"{DEFAULT_MEMORY_MIB}MiB", *flags(sizes, without=("runs", *durations)),
-            *(f"--{name}={sizes[name]}s" for name in durations),
-            last=(runner.programs / "firn", etcd))["runs"]
+            *(f"--{name}={sizes[name]}s" for name in durations), last=servers)["runs"]
     for run in runs:
         if run["figures"]["paced: events that never arrived"]:
             raise FiguresError(f"{run['system']}'s watcher did not catch up, so its lag is unknown")
-    return Measured({"etcd": version_of(etcd)}, runs)
+    return with_previous(Measured({"etcd": version_of(etcd)}, runs))
 
 
 def kubernetes(runner: Runner, sizes: Sizes) -> Measured:
@@ -168,9 +172,13 @@ def run_rivals(runner: Runner, sizes: Sizes, *words: object) -> Measured:
 
 def rivals(runner: Runner, sizes: Sizes) -> Measured:
     needs_root = ["zones", "mirror-zones", "quadstore"] if os.geteuid() == 0 else []
-    return run_rivals(runner, sizes, "--rivals", runner.install_rivals(), "--nodejs",
-                      runner.nodejs_package, "--rows", "three-nodes", "one-node", "five-nodes", "tls",
-                      "libraries", "nodejs", "go", "mirror", *needs_root)
+    words = ("--rivals", runner.install_rivals(), "--nodejs", runner.nodejs_package, "--rows")
+    first = run_rivals(runner, sizes, *words, "three-nodes", "one-node",
+                       "--before", runner.previous_firn, "--before-clients")
+    rest = run_rivals(runner, sizes, *words, "five-nodes", "tls", "libraries", "nodejs", "go", "mirror",
+                      *needs_root)
+    runs = [run | {"system": "previous"} if run["system"] == "before" else run for run in first.runs]
+    return with_previous(Measured(rest.versions, runs + rest.runs))
 
 
 def sustained(runner: Runner, sizes: Sizes) -> Measured:
@@ -184,7 +192,7 @@ class Part:
     gigabytes: int  # Of disk.
     full: Sizes  # Mostly flags of the benchmark.
     trial: Sizes  # What a trial replaces.
-    needs_previous: bool = False  # The previous release, which a shallow clone lacks.
+    build_previous: Callable[[Runner], None] | None = None  # A shallow clone lacks that release.
 
     def sizes(self, is_trial: bool) -> Sizes:
         return self.full | self.trial if is_trial else self.full
@@ -195,7 +203,7 @@ TRIAL_SETS: Sizes = {"set-megabytes-max": 1, "set-pods": 9, "repeats": 1, "effor
 TRIAL_RIVALS: Sizes = {"rounds": 1, "slices": 1, "seconds": 0.05, "keys-max": 5000}
 PARTS = {
     "records": Part(records, 14, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS,
-                    needs_previous=True),
+                    Runner.build_previous_engine),
     "dictionaries": Part(dictionaries, 4, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
     "large-records": Part(large_records, 11, 8,
                           FULL_SETS | {"repeats": 1, "effort": 16, "megabytes": 1340},
@@ -206,26 +214,29 @@ PARTS = {
                    {"repeats": 3, "entries": 2_000_000, "reads": 300_000, "syncs": 1000,
                     "memtable-mib": 64, "cache-mib": 2048},
                    {"repeats": 1, "entries": 5000, "reads": 300, "syncs": 10, "memtable-mib": 1},
-                   needs_previous=True),
+                   Runner.build_previous_engine),
     "load": Part(load, 2, 4, {"runs": 3, "input": 640, "row-bytes": 1000, "memory": 64},
                  {"runs": 2, "input": 2}),
-    "archive": Part(archive, 4, 14,
+    "archive": Part(archive, 7, 14,
                     {"repeats": 3, "delay": 20, "entries": 4_000_000, "gigabytes": 1,
                      "megabytes": 300},
                     {"repeats": 1, "delay": 1, "entries": 20_000, "gigabytes": 0.02,
                      "megabytes": 8}),
-    "node": Part(node, 2, 2, {"rounds": 3, "seconds": 3}, {"rounds": 1, "seconds": 1}),
-    "cluster": Part(cluster, 3, 4,
+    "node": Part(node, 3, 2, {"rounds": 3, "seconds": 3}, {"rounds": 1, "seconds": 1},
+                 Runner.build_previous_server),
+    "cluster": Part(cluster, 4, 4,
                     {"repeats": 3, "rounds": 2, "keys": 10_000, "seconds": 2, "warm-up": 0.5},
-                    {"repeats": 1, "rounds": 1, "keys": 200, "seconds": 0.5, "warm-up": 0.1}),
-    "pods": Part(pods, 8, 12,
+                    {"repeats": 1, "rounds": 1, "keys": 200, "seconds": 0.5, "warm-up": 0.1},
+                    Runner.build_previous_server),
+    "pods": Part(pods, 11, 14,
                  {"runs": 3, "pods": 200_000, "in-flight": 256, "rate": 2000, "garbage": 1000,
                   "duration": 15, "compact-every": 10, "quiet": 2},
                  {"runs": 2, "pods": 600, "in-flight": 8, "rate": 100, "garbage": 50,
-                  "duration": 0.5, "compact-every": 0.2, "quiet": 0.3}),
+                  "duration": 0.5, "compact-every": 0.2, "quiet": 0.3},
+                 Runner.build_previous_server),
     "kubernetes": Part(kubernetes, 4, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
                        {"runs": 1, "nodes": 5, "pods": 10}),
-    "rivals": Part(rivals, 24, 8, {"rounds": 5}, TRIAL_RIVALS),
+    "rivals": Part(rivals, 26, 8, {"rounds": 5}, TRIAL_RIVALS, Runner.build_previous_server),
 }
 # These run only if they are named, and no page is rendered from them.
 EXTRA_PARTS = {"sustained": Part(sustained, 8, 14, {"memory": DEFAULT_MEMORY_MIB}, TRIAL_RIVALS)}

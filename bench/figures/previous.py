@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the engine benchmarks with the library of an earlier commit, and prints their folder.
+"""Builds the benchmarks of an earlier commit, and prints their folder.
 
-The benchmarks' sources are those of this tree, so only the library differs between the two builds.
-The result is kept in BUILD/previous."""
+The engine benchmarks have the sources of this tree, so only the library differs between the two
+builds. The server comes with that commit's own client programs, because today's need calls that its
+library may lack. The result is kept in BUILD/previous."""
 import argparse
 import os
 import pathlib
@@ -12,14 +13,20 @@ import subprocess
 import sys
 
 RELEASE, COMMIT = "0.5.0", "33362273"
+ENGINE_TARGETS = ("firn_bench", "firn_bench_records")
+SERVER_TARGETS = ("firn_cli", "firn_bench_threads")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def programs_of(build: pathlib.Path, commit: str = COMMIT) -> pathlib.Path:
-    return build / "previous" / commit / "build/release/bin"
+def tree_of(build: pathlib.Path, commit: str, has_server: bool) -> pathlib.Path:
+    return build / "previous" / (f"{commit}-server" if has_server else commit)
 
 
-def export(commit: str, tree: pathlib.Path) -> None:
+def programs_of(build: pathlib.Path, commit: str = COMMIT, has_server: bool = False) -> pathlib.Path:
+    return tree_of(build, commit, has_server) / "build/release/bin"
+
+
+def export(commit: str, tree: pathlib.Path, has_server: bool) -> None:
     """The tree is renamed into place once it is complete."""
     archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True)
     if archive.returncode != 0:
@@ -27,21 +34,22 @@ def export(commit: str, tree: pathlib.Path) -> None:
     draft = tree.with_name(f"{tree.name}.draft")
     shutil.rmtree(draft, ignore_errors=True)
     draft.mkdir(parents=True)
-    subprocess.run(["tar", "-x", "-C", draft, "--exclude=bench"], input=archive.stdout, check=True)
-    (draft / "bench").symlink_to(os.path.relpath(ROOT / "bench", draft))
+    subprocess.run(["tar", "-x", "-C", draft], input=archive.stdout, check=True)
+    if not has_server:
+        shutil.rmtree(draft / "bench")
+        (draft / "bench").symlink_to(os.path.relpath(ROOT / "bench", draft))
     draft.rename(tree)
 
 
-def build_previous(build: pathlib.Path, commit: str) -> None:
-    tree = build / "previous" / commit
-    if not tree.exists():
-        export(commit, tree)
+def build_previous(build: pathlib.Path, commit: str, has_server: bool) -> None:
+    if not (tree := tree_of(build, commit, has_server)).exists():
+        export(commit, tree, has_server)
     # RocksDB's folder decides which codecs both engines load.
     rocksdb = re.findall(r"^ROCKSDB_\w+:\w+=.*", (build / "CMakeCache.txt").read_text(), re.M)
-    for words in (["--preset", "release", "-DFIRN_SERVER=OFF", "-DFIRN_S3=OFF",
-                   *(f"-D{setting}" for setting in rocksdb)],
+    settings = [] if has_server else ["FIRN_SERVER=OFF", "FIRN_S3=OFF", *rocksdb]
+    for words in (["--preset", "release", *(f"-D{setting}" for setting in settings)],
                   ["--build", "--preset", "release", f"-j{len(os.sched_getaffinity(0))}",
-                   "--target", "firn_bench", "firn_bench_records"]):
+                   "--target", *(SERVER_TARGETS if has_server else ENGINE_TARGETS)]):
         if subprocess.run(["cmake", *words], cwd=tree, stdout=sys.stderr).returncode != 0:
             sys.exit(f"cannot build the benchmarks with the library of {commit}")
 
@@ -52,9 +60,11 @@ def main() -> None:
                         help="this tree's configured release build")
     parser.add_argument("commit", nargs="?", default=COMMIT, metavar="COMMIT",
                         help=f"default: {COMMIT}, which is {RELEASE}")
+    parser.add_argument("--server", action="store_true",
+                        help="build the server and its blocking client instead of the engine benchmarks")
     options = parser.parse_args()
-    build_previous(options.build.resolve(), options.commit)
-    print(programs_of(options.build, options.commit))
+    build_previous(options.build.resolve(), options.commit, options.server)
+    print(programs_of(options.build, options.commit, options.server))
 
 
 if __name__ == "__main__":

@@ -38,7 +38,9 @@ def installed(program: str) -> pathlib.Path:
 class Runner:
     programs: pathlib.Path  # Firn and its benchmarks.
     folder: pathlib.Path  # For the log, the record sets and the data.
-    previous_programs: pathlib.Path | None = None  # Until they are built, `programs` stand in.
+    # The folders of the previous release. Until they are built, `programs` stand in.
+    previous_engine: pathlib.Path | None = None
+    previous_server: pathlib.Path | None = None
 
     @property
     def data(self) -> pathlib.Path:
@@ -89,12 +91,26 @@ class Runner:
         self.run("cmake", "--build", folder, "-j", len(os.sched_getaffinity(0)),
                  "--target", *TARGETS)
 
-    def build_previous(self) -> None:
+    def build_previous_engine(self) -> None:
         self.run(*script("figures/previous.py"), self.programs.parent)
-        self.previous_programs = previous.programs_of(self.programs.parent)
+        self.previous_engine = previous.programs_of(self.programs.parent)
+
+    def build_previous_server(self) -> None:
+        self.run(*script("figures/previous.py"), self.programs.parent, "--server")
+        self.previous_server = previous.programs_of(self.programs.parent, has_server=True)
 
     def previous_flags(self) -> list[object]:
-        return ["--previous", self.previous_programs or self.programs]
+        return ["--previous", self.previous_engine or self.programs]
+
+    @property
+    def previous_firn(self) -> pathlib.Path:
+        return (self.previous_server or self.programs) / "firn"
+
+    def link_previous_firn(self) -> pathlib.Path:
+        """Some benchmarks name a system after its program."""
+        (link := self.folder / "previous").unlink(missing_ok=True)
+        link.symlink_to(self.previous_firn)
+        return link
 
     def build_etcd(self) -> pathlib.Path:
         folder = TOOLS / "requests"

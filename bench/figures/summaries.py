@@ -3,7 +3,7 @@
 import dataclasses
 import statistics
 
-from . import markdown, rivals
+from . import markdown, mirrors, releases, rivals
 from .comparisons import CLEAR_WIN_FROM, Table
 from .markdown import median, number, ratio
 from .origins import current, machine_of, mark_of, release_of
@@ -106,17 +106,39 @@ def beside_valkey_and_postgres(tables: Tables) -> str:
                                          "get", "get-connections", "get-lease")))
 
 
+def round_trips(results: Results, tables: Tables) -> str:
+    """Returns the paragraph that follows the rates, if the results have its figures."""
+    runs, sentences = results["rivals"].runs, []
+    if "mirror-valkey" in tables:
+        lone, pipelined = map(tables["mirror-valkey"].row, (mirrors.LONE_GET, mirrors.PIPELINED_GET))
+        sentences.append(
+            "A get from a [mirror](data/mirror.md) takes no round trip, but may miss the last second of "
+            f"other programs' writes.\nIt is {in_words(lone.ratio)} as a lone get from Valkey, "
+            f"and {in_words(pipelined.ratio)} as Valkey with 64 gets in flight")
+    if "get-zones" in runs:
+        get, put = (min(runs[f"{kind}-zones"]["round_trips"]["firn"]) for kind in ("get", "put"))
+        sentences.append(f"From a follower's zone, a get without a mirror takes {get:.1f} round trips "
+                         f"between zones, and a put {put:.1f}")
+    paragraph = "\n".join(f"{sentence}{mark_of(results, 'rivals')}." for sentence in sentences)
+    return paragraph and f"\n\n{paragraph}"
+
+
 def archive(results: Results, tables: Tables) -> str:
     put = tables["archive"].row("put at full speed, µs").pairs[""]
     lost = max(max(figures["lost_s"]["firn"]) for name, figures in results["archive"].runs.items()
                if name.startswith("destroyed at "))
-    cold = results["archive"].runs[f"{results['archive'].sizes['gigabytes']:g}GB, a tenth local"]
+    gigabytes = f"{results['archive'].sizes['gigabytes']:g}"
+    cold = results["archive"].runs[f"{gigabytes}GB, a tenth local"]
     sentences = [
         f"At full speed, a put takes {median(put.firn)} µs with an archive, and "
         f"{median(put.rival)} µs without one",
         f"A destroyed machine lost at most its last {number(lost)} s of writes",
         f"A get of cold data takes {number(statistics.median(cold['cold_get_us']['firn']) / 1000)} ms "
         f"from a bucket with a latency of {results['archive'].sizes['delay']} ms"]
+    if (joined := f"{gigabytes}GB, new member") in results["archive"].runs:
+        sentences.append(f"A new member joins a cluster with {gigabytes} GB of data in "
+                         f"{median(results['archive'].runs[joined]['votes_s']['firn'])} s, if the local "
+                         "limit is a quarter of that")
     return "\n".join(f"{sentence}{mark_of(results, 'archive')}." for sentence in sentences)
 
 
@@ -142,10 +164,15 @@ def machine(results: Results, path_to_root: str = "") -> str:
 
 def performance_blocks(results: Results, tables: Tables) -> dict[str, str]:
     method = EARLIER_METHOD if rivals.has_earlier_method(results) else ""
-    return {"conditions": f"The figures are for {machine(results, '../')}",
+    previous = ""
+    if releases.compared_parts(results):
+        anchor = releases.HEADING.lower().replace(" ", "-")
+        previous = ("\nThe full results show [what has changed since the previous release]"
+                    f"(../bench/results.md#{anchor}).")
+    return {"conditions": f"The figures are for {machine(results, '../')}{previous}",
             "embedded": embedded(tables), "etcd": beside_etcd(results, tables),
-            "rivals": beside_valkey_and_postgres(tables) + method, "archive": archive(results, tables),
-            "losses": losses(tables)}
+            "rivals": beside_valkey_and_postgres(tables) + method + round_trips(results, tables),
+            "archive": archive(results, tables), "losses": losses(tables)}
 
 
 def readme_blocks(results: Results, tables: Tables) -> dict[str, str]:
@@ -161,5 +188,8 @@ def readme_blocks(results: Results, tables: Tables) -> dict[str, str]:
         Figure("synced puts on three nodes, from Firn's library on 64 threads",
                "three-nodes-valkey", labels["put-threads"]),
         Figure("gets on three nodes, one at a time", "three-nodes-valkey", labels["get"])))
+    if "mirror-valkey" in tables:
+        lines.append(line(tables, Figure("gets from a mirror, one at a time, up to a second old",
+                                         "mirror-valkey", mirrors.LONE_GET)))
     return {"headline": markdown.table(["measured", "beside", "Firn"], lines, 2) +
                         f"\n\n{machine(results)}"}

@@ -42,6 +42,19 @@ def test_every_row_has_all_its_figures(scratch, tmp_path):
         assert row["name"] in done.stdout
 
 
+def test_the_previous_build_takes_turns_with_this_one(scratch, tmp_path):
+    words = ["bench", "cluster", *SMALL, "--workload", "put", "--in-flight", "1", "--operations", "5",
+             "--data", scratch, "--previous", tmp_path]
+    assert f"cannot run {tmp_path}/firn" in try_run(*words).stderr
+    (tmp_path / "firn").write_text(f'#!/bin/sh\necho $1 >>{tmp_path}/started\nexec {PROGRAM} "$@"\n')
+    (tmp_path / "firn").chmod(0o755)
+    done = try_run(*words, "--repeats", "2", "--json", tmp_path / "rows.json")
+    assert done.returncode == 0 and "ratio" not in done.stdout, done.stdout + done.stderr
+    runs = json.loads((tmp_path / "rows.json").read_text())["runs"]
+    assert [run["system"] for run in runs] == ["firn", "previous"] * 2
+    assert (tmp_path / "started").read_text().count("serve") == 2
+
+
 def test_a_node_that_was_killed_comes_back(scratch, tmp_path):
     done = try_run("bench", "cluster", *SMALL, "--workload", "restart", "--rounds", "1",
                    "--seconds", "0.1", "--data", scratch, "--json", tmp_path / "rows.json")

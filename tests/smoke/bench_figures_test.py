@@ -15,7 +15,7 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT))
 
-from bench.figures import __main__ as command, conditions, markdown, pages, record_sets
+from bench.figures import __main__ as command, conditions, markdown, pages, record_sets, releases
 from bench.figures.parts import EXTRA_PARTS, PARTS, Measured
 from bench.figures.results import FiguresError, Result, Results, read_results, write_results
 from bench.figures.runner import Runner
@@ -23,7 +23,7 @@ from bench.figures.runner import Runner
 MACHINE = {"cpu": "Z80", "cores": 2, "memory_gib": 8, "file_system": "ext4", "system": "Debian",
            "journal": "with a journal"}
 RIVALS = {"rocksdb": "11.1.0", "lmdb": "0.9.1", "etcd": "3.7.1", "kubernetes": "1.2.3",
-          "valkey": "9.0.1", "postgres": "18.1"}
+          "valkey": "9.0.1", "postgres": "18.1", "redis": "8.0.1"}
 RIVAL_ROWS = runpy.run_path(ROOT / "bench/rivals/comparisons.py")["ROWS"]
 
 
@@ -50,9 +50,10 @@ def results():
     for name in ("discarding bucket", "MinIO", "no archive"):
         for figure in ("put_us", "put_cpu_us", "get_us"):
             made["archive"].runs[name][figure]["firn"] = [2 if name == "no archive" else 1]
+    made["archive"].runs["1GB, new member"]["votes_s"]["firn"] = [4]
     for name, row in RIVAL_ROWS.items():
         for figure in ("operations_per_second", "server_cpu_us", "client_cpu_us",
-                       "p50_over_reference", "round_trips"):
+                       "p50_over_reference", "round_trips", "p50_us", "p99_us", "bytes_per_record"):
             made["rivals"].runs[name][figure] = {
                 system: Systems(figure)[system] for system in row.workload}
     return made
@@ -141,16 +142,49 @@ def test_small_records_have_their_own_tables_and_means(tmp_path, results):
     assert re.findall(r"on disk.* (\d+)%", files["README.md"]) == ["50"]
 
 
-def test_the_previous_release_has_full_tables_but_is_no_rival(tmp_path: pathlib.Path,
-                                                              results: Results) -> None:
+def beside_previous(files):
+    """Returns the cells after each label."""
+    block = re.search(r"(?s)<!-- figures: previous -->(.*?)<!--", files["results.md"])[1]
+    return dict(re.findall(r"(?m)^\|[^|]+\| (.+?) (\|.*)$", block))
+
+
+def test_the_previous_release_has_one_table_with_every_loss_but_is_no_rival(tmp_path, results):
     without = rendered(tmp_path, results)
-    for part in ("records", "engine"):
+    for part in [name for name, part in PARTS.items() if part.build_previous]:
         results[part].rivals["previous"] = "0.9.0"
-    results["engine"].runs["fill100K"]["max_us"]["previous"] = [5, 5, 5]
+    results["engine"].runs["readmissing"]["us_per_op"]["previous"] = [5, 5, 5]
+    results["cluster"].runs["put 64"]["operations_per_second"]["previous"] = [20, 20, 20]
+    results["rivals"].runs["get-threads"]["operations_per_second"]["previous"] = [4, 4, 4]
     files = rendered(tmp_path, results)
-    assert "| beside Firn 0.9.0 |" in files["results.md"]
-    assert bold_ratios(files) == [("slowest put of 100 KB, ms", "0.50")]
-    assert files["performance.md"] == without["performance.md"]
+    rows = beside_previous(files)
+    assert rows["measured"] == "| Firn | Firn 0.9.0 | ratio | spread |"
+    assert rows["cached: get"] == "| | | 2.0 | 20% |"
+    assert rows["64 in flight: puts a second"] == "| 20 | 20 | 1.00 | 0% |"
+    assert rows["gets, with Firn's library on 64 threads"] == "| 20 | 4 | 5.0 | 0% |"
+    assert rows["gets on 64 connections"] == "| 20 | | | |"
+    assert bold_ratios(files) == [("The engine", "0.50")] and "get of a missing key, µs" in rows
+    assert "get after the writes, µs" not in rows
+    assert {label for labels in releases.SHOWN.values() for label in labels} <= set(rows)
+    assert "results.md#beside-the-previous-release" in files["performance.md"]
+    assert losses(files) == [] and files["README.md"] == without["README.md"]
+
+    keep(results, "engine", rivals=RIVALS | {"previous": "0.8.0"})
+    assert "get of a missing key, µs" not in beside_previous(rendered(tmp_path, results))
+
+
+def test_the_previous_release_gets_its_own_store_of_pods_in_each_round(tmp_path, monkeypatch):
+    def report(*words, last):
+        turns.append((words[words.index("--data") + 1], [program.name for program in last]))
+        return {"runs": []}
+
+    turns, runner = [], Runner(tmp_path / "new", tmp_path, previous_server=tmp_path / "old")
+    monkeypatch.setattr(runner, "report", report)
+    monkeypatch.setattr(runner, "build_etcd", lambda: tmp_path / "etcd")
+    monkeypatch.setattr(runner, "build_pods", lambda: tmp_path / "pods")
+    monkeypatch.setattr("bench.figures.parts.version_of", lambda _: "3.7.1")
+    PARTS["pods"].measure(runner, PARTS["pods"].full)
+    assert turns == [(runner.data, ["firn", "etcd"]), (runner.data / "previous", ["previous"])] * 3
+    assert (tmp_path / "previous").readlink() == tmp_path / "old/firn"
 
 
 def test_a_loss_of_the_cluster_shows_on_every_page(tmp_path, results):
@@ -195,13 +229,13 @@ def test_ratios_of_the_cluster_are_paired_unless_they_come_from_the_earlier_meth
 def test_every_group_of_rivals_is_measured_and_nodejs_is_published(tmp_path, results, monkeypatch):
     def report(*words):
         arguments.extend(words)
-        return collections.defaultdict(list)
+        return {"versions": {}, "markdown": "", "runs": [{"system": "before"}] * ("--before" in words)}
 
     arguments, runner = [], Runner(tmp_path, tmp_path)
     monkeypatch.setattr(runner, "report", report)
     monkeypatch.setattr(runner, "install_rivals", lambda: tmp_path)
     monkeypatch.setattr(os, "geteuid", lambda: 0)
-    PARTS["rivals"].measure(runner, {})
+    assert PARTS["rivals"].measure(runner, {}).runs == [{"system": "previous"}]
     assert set(runpy.run_path(ROOT / "bench/rivals/comparisons.py")["GROUPS"]) <= set(arguments)
     page = rendered(tmp_path, results)["results.md"]
     assert "`get-promises`" in page and "`put-promises`" in page
@@ -220,7 +254,28 @@ def test_round_trips_are_those_of_the_fastest_call_if_zones_were_measured(tmp_pa
     assert "| a get | 1.0 | 2.0 |" in rendered(tmp_path, results)["results.md"]
     for name in [name for name, row in RIVAL_ROWS.items() if row.setup.has_zones]:
         del results["rivals"].runs[name]
-    assert "round trip" not in rendered(tmp_path, results)["results.md"]
+    assert not any("between zones" in page for page in rendered(tmp_path, results).values())
+
+
+def test_mirrors_and_joins_are_published_once_they_are_measured(tmp_path, results):
+    runs = results["rivals"].runs
+    runs["mirror-get"]["operations_per_second"]["firn"] = [700, 700, 700]
+    runs["mirror-get-pipelined"]["operations_per_second"]["valkey"] = [40, 40, 40]
+    runs["mirror-five-reads-zones"]["round_trips"]["firn"] = [2.4, 2.01]
+    files = rendered(tmp_path, results)
+    assert "up to a second old | Valkey 9.0.1 | 70× as fast |" in files["README.md"]
+    assert "70× as fast as a lone get from Valkey, and 0.50× as fast as" in files["performance.md"]
+    assert losses(files) == [
+        "| A mirror, gets a second from C++, beside 64 gets in flight | Valkey 9.0.1 | 0.50× as fast |"]
+    assert "joins a cluster with 1 GB of data in 4 s" in files["performance.md"]
+    for line in ("| measured | Firn | Redis 8.0.1 |", "a quarter of the data, s | 4 |",
+                 "| round trips for five reads in turn and a write | 9.0 | 2.0 |"):
+        assert line in files["results.md"]
+    del results["archive"].runs["1GB, new member"]
+    for name in [name for name in runs if "mirror" in name]:
+        del runs[name]
+    for page in rendered(tmp_path, results).values():
+        assert "join" not in page and "from a mirror" not in page and "Redis" not in page
 
 
 def test_system_calls_are_shown_only_if_they_were_counted(tmp_path, results):
@@ -449,7 +504,7 @@ def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
     assert run() == ["load", "node", "cluster"]
 
     def kept_parts():
-        return [name for name, result in read_results(tmp_path / command.RESULTS).items() if result.is_kept]
+        return [name for name, part in read_results(tmp_path / command.RESULTS).items() if part.is_kept]
 
     monkeypatch.setattr(conditions, "product_digest", lambda _: "after a change")
     assert run(kept=list(PARTS)) == kept_parts() == []

@@ -31,6 +31,10 @@ def test_a_trial_measures_every_part_and_writes_only_to_its_folder(folder):
     assert results["cluster"]["rivals"]["etcd"].startswith("3.7.")
     assert len(results["pods"]["runs"]["fast disk"]["updates a second"]["etcd"]) == 2
     assert "| until all pods run, s |" in (folder / "bench/results.md").read_text("utf-8")
+    for part, row, figure in (("node", "h2load-get", "p99_ms"), ("cluster", "put 64", "p99_us"),
+                              ("pods", "fast disk", "on disk, MB"), ("rivals", "get-threads", "p99_us")):
+        assert results[part]["runs"][row][figure]["previous"]
+    assert "from a mirror" in (folder / "README.md").read_text("utf-8")
     assert "| `hot-transfers` |" in (folder / "bench/results.md").read_text("utf-8")
     assert "| cached gets |" in (folder / "docs/performance.md").read_text("utf-8")
     assert "× as fast |" in (folder / "README.md").read_text("utf-8")

@@ -25,8 +25,9 @@ from workloads import LoadFailed, Workloads  # noqa: E402
 
 
 def make_cluster(system: str, options: argparse.Namespace, folder: pathlib.Path) -> RaftCluster:
-    if system == "firn":
-        firn = FirnCluster(PROGRAMS / "firn", Setup(options.nodes), folder=folder)
+    if system != "etcd":
+        programs = PROGRAMS if system == "firn" else pathlib.Path(options.previous).absolute()
+        firn = FirnCluster(programs / "firn", Setup(options.nodes), folder=folder)
         firn.flags = [f"--tick={options.tick_ms}ms", f"--memory={options.memory}",
                       *options.server_arguments]
         firn.has_etcd_api = options.api == "etcd"
@@ -62,6 +63,10 @@ def measure(options: argparse.Namespace) -> None:
         log("warning: syncs cost nothing on tmpfs; use --data to choose a disk")
     log(f"{report.machine}, data on {report.file_system} in {options.directory}")
     systems = ["firn"] * options.measures_firn + ["etcd"] * (options.baseline == "etcd")
+    if options.previous:
+        if not os.access(program := pathlib.Path(options.previous, "firn"), os.X_OK):
+            raise LoadFailed(f"cannot run {program}; give --previous the folder of another build's firn")
+        systems.append("previous")
     try:
         for repeat in range(1, options.repeats + 1):
             for system in systems:

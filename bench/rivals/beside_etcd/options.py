@@ -85,6 +85,7 @@ FLAGS: list[tuple[str, str, Any, Parse, str]] = [
     ("memory", "memory", "64MiB", str, "Memory budget of each Firn node"),
     ("etcd", "etcd", "/usr/bin/etcd", str, "Path of the etcd binary"),
     ("data", "directory", "/var/tmp", str, "Parent directory for data and logs"),
+    ("previous", "previous", "", str, "Adds the system previous: the firn of this folder"),
 ]
 
 

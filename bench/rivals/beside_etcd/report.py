@@ -61,7 +61,8 @@ class Report:
 
     def table(self) -> str:
         """Omits empty columns."""
-        systems = [*self.versions, "ratio"] if len(self.versions) > 1 else self.versions
+        has_ratio = self.versions.keys() >= {"firn", "etcd"}
+        systems = [*self.versions, "ratio"] if has_ratio else self.versions
         rows = [(name, system) for name in self._names() for system in systems]
         columns = [["row", *(name for name, _ in rows)], ["system", *(system for _, system in rows)],
                    *([heading, *(self._cell(*row, heading) for row in rows)] for heading in COLUMNS)]
