@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Reads the URLs of docs/library/cluster.md. No error quotes a part of one, which may be a secret.
+// Reads the URLs of docs/reference/urls.md. No error quotes a part of one, which may be a secret.
 //
 // Package net/url cannot do this job. It knows no list of hosts, its errors quote the URL, and
 // people paste passwords without encoding them. So any "@" may end the credentials, and a URL is

@@ -174,7 +174,7 @@ TEST_F(ProofMemory, AJobThatNeverClosesTakesAtMost15Requests) {
   EXPECT_TRUE(Restores());
 }
 
-// Prints the figures of docs/archive/object-stores.md.
+// Prints the figures of docs/reference/buckets.md.
 using MonthlyJobRequests = ProofMemory;
 TEST_F(MonthlyJobRequests, OfOneRunEveryMinute) {
   constexpr int kRuns = 600;

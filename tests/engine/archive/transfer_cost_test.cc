@@ -193,7 +193,7 @@ INSTANTIATE_TEST_SUITE_P(Large, SteadyTransferCost,
                                               .steady_downloads_max = 2.3}),
                          NameOf);
 
-// The figures of docs/archive/object-stores.md, with the default options but for the retention.
+// The figures of docs/reference/buckets.md, with the default options but for the retention.
 TEST(MonthlyRequests, OfAnIdleDatabaseAndOfAWriteInEverySecond) {
   for (const bool writes : {false, true}) {
     TestArchive archive;
