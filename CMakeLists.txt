@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-project(firn VERSION 0.5.0 LANGUAGES CXX DESCRIPTION "An ordered key-value store")
+project(firn VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "An ordered key-value store")
 
 # On macOS, and inside another project by FetchContent or add_subdirectory, Firn is the library alone.
 set(FIRN_BUILDS_ALL OFF)

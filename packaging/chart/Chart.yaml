@@ -2,5 +2,5 @@
 apiVersion: v2
 name: firn
 description: A cluster of Firn, an ordered key-value store
-version: 0.5.0
-appVersion: 0.5.0
+version: 0.6.0
+appVersion: 0.6.0

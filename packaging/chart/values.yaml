@@ -2,7 +2,7 @@
 # The manual explains these values in docs/server/kubernetes.md.
 # Objects are named after the Helm release. The comments below assume the release "firn".
 
-# Required: Firn's image in your registry, such as registry.example.com/firn:0.5.
+# Required: Firn's image in your registry, such as registry.example.com/firn:0.6.
 image: ""
 # For example: [{name: registry-login}]
 imagePullSecrets: []

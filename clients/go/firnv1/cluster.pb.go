@@ -159,7 +159,7 @@ type GetStatusResponse struct {
 	// if the node's release does not support cluster level 8, or if the cluster was restored, was
 	// recovered or passed 2^30 log entries before it reached that level.
 	OriginId uint64 `protobuf:"varint,25,opt,name=origin_id,json=originId,proto3" json:"origin_id,omitempty"`
-	// Unset if the request does not ask for it, and in releases up to 0.5.0. Only a list that is set
+	// Unset if the request does not ask for it, and in releases before 0.6.0. Only a list that is set
 	// and empty shows that the node is healthy.
 	ProblemList   *ProblemList `protobuf:"bytes,26,opt,name=problem_list,json=problemList,proto3" json:"problem_list,omitempty"`
 	unknownFields protoimpl.UnknownFields

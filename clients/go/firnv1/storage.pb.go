@@ -1687,7 +1687,7 @@ func (x *BackupResponse) GetPart() []byte {
 type SnapshotsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 0 is the node that receives the call. The call fails with SNAPSHOT_LOST if another node does
-	// not answer, which release 0.5.0 never does.
+	// not answer, which a release before 0.6.0 never does.
 	NodeId uint64 `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// Without one of these, the call lists all snapshots and ends none.
 	//
