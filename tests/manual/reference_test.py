@@ -51,7 +51,7 @@ def leader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
         asyncio.run(cluster.add())
         asyncio.run(cluster.add(learner=True))
         run("put", "--endpoints", cluster.nodes[0].addresses["client"], "--keyspace", "k",
-            "--create", "key", "value")
+            "--create", "key", "v" * 20_000)  # A table's sample can miss a smaller keyspace.
         yield cluster.nodes[0]
     finally:
         cluster.end()
