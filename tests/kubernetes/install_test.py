@@ -168,7 +168,9 @@ def test_upgrade_is_refused_if_it_would_lose_the_quorum(kubernetes):
     kubernetes.run("sed -i 's/memory: 1GiB/&, drain: 1m/' values.yaml")
     upgrade, before = "helm upgrade firn release/firn-*-chart.tgz -n db -f values.yaml", generation()
 
+    assert "still ready: firn-1, firn-2." in kubernetes.refusal(f"{upgrade} --set replicas=1")
     stop("firn-0")
+    assert "still ready: firn-2." in kubernetes.refusal(f"{upgrade} --set replicas=2")
     for flags in "", "--set replicas=5":
         assert "these pods are not ready: firn-0." in kubernetes.refusal(f"{upgrade} {flags}")
     assert generation() == before
