@@ -184,6 +184,17 @@ def test_the_quota_neither_counts_nor_refuses_application_data() -> None:
         fill(firn, 10)
 
 
+def test_compacted_history_does_not_count_while_it_waits_beside_application_data() -> None:
+    with Firn(tick="10ms", etcd_quota="2MiB") as firn:
+        calls = DatabaseCalls(firn)
+        for number in range(8):
+            fill(firn, 5)
+            calls.commit({}, {"put": {"key": b"a", "value": random.Random(number).randbytes(500_000)}})
+            call(firn, "KV/Compact", revision=int(call(firn, "KV/Range", key=b"a")["header"]["revision"]))
+            until(lambda: 450_000 < used(firn) < 600_000, "only the live keys count")
+        assert int(call(firn, "Maintenance/Status")["dbSize"]) > 7_000_000  # Nothing was reclaimed.
+
+
 def test_an_application_snapshot_keeps_nothing_that_the_quota_counts() -> None:
     with Firn(tick="10ms", etcd_quota="1MiB") as firn:
         calls = DatabaseCalls(firn)

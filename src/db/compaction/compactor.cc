@@ -313,7 +313,9 @@ StoreSize Compactor::store_size() const {
   std::uint64_t total = UncompressedBytesOf(*tree_.view().Get());
   const std::int64_t duplicated = std::max({std::int64_t{0}, before, runner_.duplicated_bytes()});
   total -= std::min(total, static_cast<std::uint64_t>(duplicated));
-  return {.total = total, .in_use = history_.BytesInUse(total)};
+  return {.total = total,
+          .in_use = history_.BytesInUse(total),
+          .reclaimable = history_.ReclaimableBytes()};
 }
 
 std::vector<PlanBounds> Compactor::RunningPlans() const {

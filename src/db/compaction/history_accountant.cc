@@ -199,6 +199,11 @@ std::uint64_t HistoryAccountant::BytesInUse(std::uint64_t total) const {
   return measured_.since.value == 0 ? total : std::min(total, in_use);
 }
 
+std::uint64_t HistoryAccountant::ReclaimableBytes() const {
+  MutexLock lock(mutex_);
+  return snapshots_.KeepsHistoryBefore(measured_.since) ? 0 : measured_.garbage;
+}
+
 // Finishes one trim before it takes the next, or frequent trims would starve the last tables.
 bool HistoryAccountant::AdvanceTarget(const Retention& released) {
   MutexLock lock(mutex_);
@@ -242,6 +247,7 @@ void HistoryAccountant::Update(Accounts& accounts) {
   if (is_complete) {
     measured_ = {.since = target_.since,
                  .in_use = total - std::min(total, garbage),
+                 .garbage = garbage,
                  .unreleased = garbage - std::min(garbage, released_garbage),
                  .written = written};
   }

@@ -46,13 +46,15 @@ class HistoryAccountant {
 
   // Whether much garbage waits only for the flush of the state that releases it (I-C9).
   bool IsFlushDue(std::uint64_t memtable_bytes) const;
-  // Reads no file.
+  // These are for StoreSize, and read no file.
   std::uint64_t BytesInUse(std::uint64_t total) const;
+  std::uint64_t ReclaimableBytes() const;
 
  private:
   struct Measurement {
     SequenceNumber since{};  // 0 before the first.
     std::uint64_t in_use = 0;
+    std::uint64_t garbage = 0;
     std::uint64_t unreleased = 0;  // The garbage that no flushed state releases yet.
     std::uint64_t written = 0;     // WrittenBytes() at the time. All later writes are in use.
   };

@@ -23,8 +23,8 @@ namespace {
 constexpr double kGarbageAtRest = 1.0 / 6;
 constexpr double kGarbageUnderLoad = 0.75;
 constexpr double kScarceSpacePrice = 16;
-// Trimmed history counts toward etcd's quota, so it is dropped once it is a quarter of the data
-// that a compaction covers, at any load.
+// etcd's quota must also bound the disk space, so trimmed history is dropped once it is a quarter
+// of the data that a compaction covers, at any load.
 constexpr double kLiveBytesPerHistoryByte = 3;
 // Gains for reads: for each byte that leaves level 0, and for each one that a queue's head skips.
 constexpr double kLevel0Price = 10;

@@ -120,6 +120,12 @@ class SnapshotList {
     return retention_.since;
   }
 
+  // Whether an open snapshot keeps history from before this sequence.
+  bool KeepsHistoryBefore(SequenceNumber sequence) const {
+    MutexLock lock(mutex_);
+    return !with_history_.empty() && *with_history_.begin() < sequence;
+  }
+
   // Returns the distinct sequences of open snapshots and the latest published one. Later snapshots
   // are never older than that, except within retained history.
   LiveSnapshots CurrentSnapshots() const {

@@ -10,7 +10,9 @@ namespace firn {
 StoreSize StoreSizeOf(const Engine& engine) {
   constexpr std::uint64_t kEmptyStoreBytes = 4096;  // Clients divide by the size.
   const StoreSize size = engine.for_replica().store_size();
-  return {.total = size.total + kEmptyStoreBytes, .in_use = size.in_use + kEmptyStoreBytes};
+  return {.total = size.total + kEmptyStoreBytes,
+          .in_use = size.in_use + kEmptyStoreBytes,
+          .reclaimable = size.reclaimable};
 }
 
 Result<void> Defragment(Engine& engine) {

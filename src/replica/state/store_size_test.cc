@@ -107,6 +107,22 @@ TEST(StoreSizeTest, CountsLiveKeysAndUncompactedHistoryAsInUse) {
   }
 }
 
+TEST(StoreSizeTest, CompactedHistoryIsReclaimableUnlessAReaderKeepsIt) {
+  EtcdStore store(RoomyOptions(/*auto_compaction=*/false));
+  const auto reclaimable = [&store] {
+    return static_cast<double>(StoreSizeOf(store.engine()).reclaimable) / kDataBytes;
+  };
+  std::optional<Snapshot> reader = store.engine().TakeSnapshot();
+  store.Update(4 * kKeys);
+  store.CompactAllBut(kKeys);
+  EXPECT_EQ(reclaimable(), 0);
+  reader.reset();
+  EXPECT_NEAR(reclaimable(), 2, 0.1);
+  ASSERT_TRUE(Defragment(store.engine()));
+  store.Settle();
+  EXPECT_NEAR(reclaimable(), 0, 0.01);
+}
+
 TEST(StoreSizeTest, DefragmentEmptiesAStoreWhoseKeysWereDeleted) {
   EtcdStore store(RoomyOptions(/*auto_compaction=*/false));
   EXPECT_EQ(StoreSizeOf(store.engine()).total, 4096u);

@@ -2,6 +2,7 @@
 
 #include "server/etcd/quota.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -12,6 +13,15 @@ namespace firn::server {
 namespace {
 
 constexpr std::chrono::milliseconds kReadingLifetime{100};
+
+// Compacted history does not count while it awaits the engine's compactions. It shares memtables
+// and upper levels with application data, so the application would decide how long it fills the
+// quota.
+EtcdSizeMeter::Bounds Counted(EtcdSizeMeter::Bounds stored, const Engine& engine) {
+  const std::uint64_t reclaimable = engine.for_replica().store_size().reclaimable;
+  return {.lower = stored.lower - std::min(stored.lower, reclaimable),
+          .upper = stored.upper - std::min(stored.upper, reclaimable)};
+}
 
 }  // namespace
 
@@ -28,7 +38,8 @@ Quota::Admission Quota::TryAdmit(std::uint64_t bytes, bool confirm) {
   const std::chrono::nanoseconds now = clock_.Now();
   MutexLock lock(mutex_);
   if (now >= stale_at_ || (confirm && used_.lower + bytes > limit_)) {
-    used_ = meter_.Peek(*replica_.engine()->CurrentViewReference());
+    const std::shared_ptr<Engine> engine = replica_.engine();
+    used_ = Counted(meter_.Peek(*engine->CurrentViewReference()), *engine);
     stale_at_ = now + kReadingLifetime;
   }
   return Charge(bytes);
@@ -50,9 +61,10 @@ void Quota::ServeWaiters() {
   }
   const std::shared_ptr<Engine> engine = replica_.engine();
   const std::uint64_t measured = meter_.Measure(*engine->CurrentViewReference());
+  const EtcdSizeMeter::Bounds counted = Counted({.lower = measured, .upper = measured}, *engine);
   {
     MutexLock lock(mutex_);
-    used_ = {.lower = measured, .upper = measured};
+    used_ = counted;
     stale_at_ = clock_.Now() + kReadingLifetime;
     for (Waiter& waiter : served) {
       waiter.is_admitted = Charge(waiter.bytes) == Admission::kAdmitted;
@@ -71,8 +83,11 @@ std::uint64_t Quota::Used() const {
   constexpr std::uint64_t kResolution = 1'000;
   const std::shared_ptr<Engine> engine = replica_.engine();
   const std::shared_ptr<const View> view = engine->CurrentViewReference();
-  const EtcdSizeMeter::Bounds bounds = meter_.Peek(*view);
-  return bounds.upper - bounds.lower <= limit_ / kResolution ? bounds.lower : meter_.Measure(*view);
+  EtcdSizeMeter::Bounds stored = meter_.Peek(*view);
+  if (stored.upper - stored.lower > limit_ / kResolution) {
+    stored.lower = stored.upper = meter_.Measure(*view);
+  }
+  return Counted(stored, *engine).lower;
 }
 
 }  // namespace firn::server

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks etcd's writes against the quota, which counts only etcd's rows. Their size is known within
-// bounds without any read (EtcdSizeMeter). A write waits for a measurement only if the quota lies
-// between the bounds. Thread-safe.
+// Checks etcd's writes against the quota, which counts only etcd's uncompacted rows. Their size is
+// known within bounds without any read (EtcdSizeMeter). A write waits for a measurement only if the
+// quota lies between the bounds. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -32,7 +32,7 @@ class Quota {
   void AdmitAfterMeasuring(std::uint64_t bytes, std::function<void(bool is_admitted)> then)
       FIRN_EXCLUDES(mutex_);
 
-  // The bytes that count, too low by at most a thousandth of the quota. May block on the disk.
+  // The bytes that count. May block on the disk.
   std::uint64_t Used() const;
 
  private:
