@@ -40,9 +40,11 @@ http {{
     start_proxy(proxy, port, "nginx", "-e", "stderr", "-p", proxy.directory, "-c", "config")
 
 
-def start_haproxy(proxy: Server, port: int, addresses: list[str]) -> None:
-    """Its checks are frequent, so that it soon uses a member that has restarted."""
-    servers = "".join(f" server member{number} {address} proto h2 check inter 100ms\n"
+def start_haproxy(proxy: Server, port: int, addresses: list[str], tls: str = "") -> None:
+    """Its checks are frequent, so that it soon uses a member that has restarted. `tls` has the files
+    for both sides. A check is then a handshake, which must end before the next check."""
+    protocol, interval = (f"ssl {tls} alpn h2", "1s") if tls else ("proto h2", "100ms")
+    servers = "".join(f" server member{number} {address} {protocol} check inter {interval}\n"
                       for number, address in enumerate(addresses))
     (proxy.directory / "config").write_text(f"""global
  maxconn 100
@@ -53,7 +55,7 @@ defaults
  timeout server 10m
  option redispatch
 listen members
- bind 127.0.0.1:{port} proto h2
+ bind 127.0.0.1:{port} {protocol}
  balance roundrobin
  http-request del-header firn-forward
 {servers}""")
