@@ -7,14 +7,19 @@ commit, and must get the same reads and the same result. A state's *position* co
 
 Real-time order needs no clock. Before the model applies a commit, it checks all attempts that had
 ended when that one began. An acknowledged one must have been applied. Any other must have read one
-state that is not older than its *floor*, the newest state that any client had seen when it began."""
+state that is not older than its *floor*, the newest state that any client had seen when it began.
+
+A handle with a mirror has the same rules for its transactions. Its other reads have a lower floor
+(docs/data/mirror.md, "What reads see"), and only that floor needs a clock."""
 import array
 import bisect
 import collections
 import contextlib
 import dataclasses
 import enum
+import math
 import threading
+import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
@@ -26,6 +31,21 @@ RECEIPT = b"/receipts/"  # The prefix of their keys.
 
 State = dict[tuple[str, bytes], bytes]  # By keyspace and key.
 Outcome = enum.Enum("Outcome", "COMMITTED NOT_APPLIED UNKNOWN")
+
+
+class Freshness(enum.Enum):
+    """Which states the reads of an attempt may be from, if it does not commit."""
+    CURRENT = "no state before one that any client has seen"
+    MIRRORED = "no state before one that its handle has seen, or that any client saw a lag ago"
+    # The first run of `transact`, unless the cluster has confirmed its reads.
+    TENTATIVE = "no state before one that any client saw a lag ago"
+
+
+@dataclasses.dataclass(eq=False)
+class Mirror:
+    """A handle that has one."""
+    lag: float
+    floor: int = 0  # The newest state that the handle has read or written, as of the last checked event.
 
 
 class Read(NamedTuple):
@@ -50,10 +70,22 @@ class Attempt:
     """One run of a transaction. Its client appends each step before it commits."""
     number: int
     floor: int
+    mirror: Mirror | None = None
+    lag_floor: int = 0  # The newest state that any client had seen a lag before it began.
+    handle_floor: int = 0  # Its mirror's floor when it began.
+    freshness: Freshness = Freshness.CURRENT
     steps: list[Read | Write] = dataclasses.field(default_factory=list)
     outcome: Outcome | None = None
     position: int | None = None  # Of the state that its commit has made.
     ceiling: int | None = None  # The newest state that it may have read. Set once it is checked.
+
+
+class Event(NamedTuple):
+    """The beginning or the end of an attempt."""
+    attempts: int  # How many had begun by then.
+    time: float
+    check: Callable[[Attempt, float], None]
+    attempt: Attempt
 
 
 def _rows_of(state: State, keyspace: str, lower: bytes, upper: bytes | None) -> list[tuple[bytes, bytes]]:
@@ -84,43 +116,45 @@ def _replay(before: State, steps: Iterable[Read | Write | Change]) -> State | No
 
 class TransactionHistory:
     """Thread-safe. Any method raises Anomaly for what it has made checkable. An attempt is replayed at
-    most once for each commit that overlaps it. Memory grows by 16 bytes a commit, and with the attempts
-    of unknown outcome."""
+    most once for each commit that overlaps it or its lag. Memory grows by 24 bytes a commit, and with the
+    attempts of unknown outcome."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self.position = 0  # Of the model.
+        self._clock = clock
         self._lock = threading.Lock()
         self._states: dict[int, State] = {0: {}}  # These three are by position.
         self._sequences = array.array("Q", [0])
         self._fingerprints = array.array("Q", [0])
         self._attempts = 0
         self._may_commit: dict[int, Attempt] = {}  # By number.
-        # Unchecked beginnings and ends in real-time order, each with the number of attempts by then.
-        self._events: collections.deque[tuple[int, Callable[[Attempt], None], Attempt]] = collections.deque()
-        self._floor = 0  # As of the last checked event.
+        self._events: collections.deque[Event] = collections.deque()  # Unchecked, in real-time order.
+        # By position, when a client had seen that state or a later one. As of the last checked event.
+        self._seen_at = array.array("d", [-math.inf])
 
     @locked
-    def begin(self) -> Attempt:
+    def begin(self, mirror: Mirror | None = None) -> Attempt:
         """Call it before the attempt takes its snapshot."""
         self._attempts += 1
-        attempt = self._may_commit[self._attempts] = Attempt(self._attempts, self.position)
-        self._events.append((self._attempts, self._raise_floor, attempt))
+        attempt = self._may_commit[self._attempts] = Attempt(self._attempts, self.position, mirror)
+        self._events.append(Event(self._attempts, self._clock(), self._set_floors, attempt))
         return attempt
 
     @locked
-    def end(self, attempt: Attempt, outcome: Outcome) -> None:
+    def end(self, attempt: Attempt, outcome: Outcome, freshness: Freshness = Freshness.CURRENT) -> None:
         """If the outcome is unknown, the attempt may commit once, at any later time."""
-        attempt.outcome = outcome
+        attempt.outcome, attempt.freshness = outcome, freshness
         if outcome is Outcome.NOT_APPLIED:
             require(self._may_commit.pop(attempt.number, None), "refused commit was applied", attempt)
-        self._events.append((self._attempts, self._check_ended, attempt))
+        self._events.append(Event(self._attempts, self._clock(), self._check_ended, attempt))
 
     @contextlib.contextmanager
-    def reading(self) -> Iterator[Attempt]:
-        """An attempt that writes nothing. Its floor and ceiling bound the state during the block."""
-        attempt = self.begin()
+    def reading(self, mirror: Mirror | None = None) -> Iterator[Attempt]:
+        """An attempt that writes nothing. Its floor and ceiling bound the state during the block.
+        With a mirror, it is one plain read of that handle."""
+        attempt = self.begin(mirror)
         yield attempt
-        self.end(attempt, Outcome.NOT_APPLIED)
+        self.end(attempt, Outcome.NOT_APPLIED, Freshness.MIRRORED if mirror else Freshness.CURRENT)
 
     @locked
     def streamed(self, changes: list[Change]) -> None:
@@ -130,9 +164,9 @@ class TransactionHistory:
         require(len(numbers) == 1, "partial or altered commit", changes)
         require(numbers[0] in self._may_commit, "commit was applied twice, or after its refusal", changes)
         attempt = self._may_commit.pop(numbers[0])
-        while self._events and self._events[0][0] < attempt.number:
-            _, check, earlier = self._events.popleft()
-            check(earlier)
+        while self._events and self._events[0].attempts < attempt.number:
+            event = self._events.popleft()
+            event.check(event.attempt, event.time)
         before = self._states[self.position]
         after = _replay(before, attempt.steps)
         require(after is not None, "commit despite a conflict", attempt, before)
@@ -156,18 +190,31 @@ class TransactionHistory:
         require(fingerprint_of(state.items()) == self._fingerprints[position],
                 "wrong restore of transactions", sequence, position, state)
 
-    def _raise_floor(self, attempt: Attempt) -> None:
-        attempt.floor = max(attempt.floor, self._floor)
+    def _note_seen(self, position: int, now: float) -> None:
+        self._seen_at.extend([now] * (position + 1 - len(self._seen_at)))
 
-    def _check_ended(self, attempt: Attempt) -> None:
+    def _set_floors(self, attempt: Attempt, now: float) -> None:
+        self._note_seen(attempt.floor, now)  # So far, it is what the stream had shown.
+        attempt.floor = len(self._seen_at) - 1
+        if attempt.mirror:
+            attempt.lag_floor = bisect.bisect_left(self._seen_at, now - attempt.mirror.lag) - 1
+            attempt.handle_floor = attempt.mirror.floor
+
+    def _check_ended(self, attempt: Attempt, now: float) -> None:
         if attempt.outcome is Outcome.COMMITTED:
             seen = attempt.position
             require(seen, "commit was lost, or ordered after a later one", attempt)
         else:
-            require(attempt.floor in self._states, "too late to be checked", attempt, self.position)
+            floor = {Freshness.CURRENT: attempt.floor, Freshness.TENTATIVE: attempt.lag_floor,
+                     Freshness.MIRRORED: max(attempt.lag_floor, attempt.handle_floor)}[attempt.freshness]
+            require(floor in self._states, "too late to be checked", attempt, self.position)
             # The oldest state that fits demands the least of later attempts.
-            seen = next((at for at in range(attempt.floor, self.position + 1)
+            seen = next((at for at in range(floor, self.position + 1)
                          if _replay(self._states[at], attempt.steps) is not None), None)
-            require(seen is not None, "stale or inconsistent reads", attempt, self._states[attempt.floor])
-        self._floor = max(self._floor, seen)
+            require(seen is not None, "stale or inconsistent reads", attempt, self._states[floor])
+        self._note_seen(seen, now)
+        # An attempt that has failed before its first read has shown its handle nothing.
+        if attempt.mirror and (attempt.outcome is Outcome.COMMITTED
+                               or any(isinstance(step, Read) for step in attempt.steps)):
+            attempt.mirror.floor = max(attempt.mirror.floor, seen)
         attempt.ceiling = self.position

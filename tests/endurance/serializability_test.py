@@ -5,7 +5,7 @@ import pytest
 import serializability
 from firn import Change
 from linearizability import Anomaly
-from serializability import RECEIPT, Outcome, Read, TransactionHistory, Write
+from serializability import RECEIPT, Freshness, Mirror, Outcome, Read, TransactionHistory, Write
 
 ADD = Write("other", "add", b"a", b"5")
 
@@ -30,11 +30,12 @@ class Story(TransactionHistory):
     """Starts with a = b = 1. The commit at position N has the sequence 10 N."""
 
     def __init__(self):
-        super().__init__()
+        self.now = 0
+        super().__init__(lambda: self.now)
         self.commit(put(b"a", b"1"), put(b"b", b"1"))
 
-    def attempt(self, *steps, outcome=None):
-        attempt = self.begin()
+    def attempt(self, *steps, outcome=None, mirror=None):
+        attempt = self.begin(mirror)
         attempt.steps += [*steps, put(RECEIPT, b"%d" % attempt.number)]
         if outcome:
             self.end(attempt, outcome)
@@ -44,12 +45,12 @@ class Story(TransactionHistory):
         self.streamed([Change(sequence or 10 * (self.position + 1), **step._asdict(), expires=None,
                               ends_batch=step is steps[-1]) for step in steps if isinstance(step, Write)])
 
-    def commit(self, *steps):
+    def commit(self, *steps, mirror=None):
         """Also has all attempts checked that have ended."""
-        self.stream(self.attempt(*steps, outcome=Outcome.COMMITTED).steps)
+        self.stream(self.attempt(*steps, outcome=Outcome.COMMITTED, mirror=mirror).steps)
 
-    def read(self, *steps):
-        with self.reading() as attempt:
+    def read(self, *steps, mirror=None):
+        with self.reading(mirror) as attempt:
             attempt.steps += steps
         return attempt
 
@@ -57,6 +58,14 @@ class Story(TransactionHistory):
 @pytest.fixture(name="story")
 def _story():
     return Story()
+
+
+@pytest.fixture(name="mirror")
+def _mirror(story):
+    """Has a lag of 10. At the time 100, another client has just set a = b = 2."""
+    story.now = 100
+    story.commit(put(b"a", b"2"), put(b"b", b"2"))
+    return Mirror(lag=10)
 
 
 def finds(anomaly):
@@ -180,6 +189,89 @@ def test_finds_a_read_of_an_uncommitted_write(story):
     story.attempt(put(b"a", b"2"))
     story.read(got(b"a", b"2"))
     with finds("inconsistent reads"):
+        story.commit()
+
+
+def test_finds_a_doubled_add_that_is_its_own_receipt(story):
+    attempt = story.begin()
+    attempt.steps.append(Write("", "add", RECEIPT + b"sum", b"%d" % attempt.number))
+    story.stream(attempt.steps)
+    with finds("applied twice"):
+        story.stream(attempt.steps)
+
+
+def test_mirror_may_miss_what_other_handles_have_seen_within_its_lag(story, mirror):
+    story.read(got(b"a", b"2"), mirror=Mirror(lag=10))
+    story.now = 110
+    story.read(got(b"a", b"1"), got(b"b", b"1"), mirror=mirror)
+    story.read(got(b"a", b"2"), mirror=mirror)
+    story.commit()
+
+
+@pytest.mark.parametrize("freshness", [Freshness.MIRRORED, Freshness.TENTATIVE])
+@pytest.mark.parametrize("now, reads", [
+    pytest.param(110.1, [got(b"a", b"1")], id="beyond the lag"),
+    pytest.param(100, [got(b"a", b"2"), got(b"b", b"1")], id="half a commit"),
+    pytest.param(100, [got(b"a", b"3")], id="never written")])
+def test_finds_a_wrong_read_of_a_mirror(story, mirror, freshness, now, reads):
+    story.now = now
+    story.end(story.attempt(*reads, mirror=mirror), Outcome.NOT_APPLIED, freshness)
+    with finds("stale or inconsistent"):
+        story.commit()
+
+
+def test_lag_counts_from_the_acknowledgement_of_a_write_to_the_start_of_a_read(story, mirror):
+    writer = story.attempt(put(b"a", b"3"))
+    story.now = 200
+    story.end(writer, Outcome.COMMITTED)
+    with story.reading(mirror) as slow:
+        story.now = 300
+        slow.steps.append(got(b"a", b"2"))
+    story.stream(writer.steps)
+    story.commit()
+
+
+@pytest.mark.parametrize("witness", ["own write", "plain read", "other keyspace", "transaction"])
+def test_finds_a_handle_that_goes_back(story, mirror, witness):
+    story.commit(put(b"a", b"3"), ADD, mirror=mirror if witness == "own write" else None)
+    if witness == "plain read":
+        story.read(got(b"a", b"3"), mirror=mirror)
+    if witness == "other keyspace":
+        story.read(got(b"a", b"5", "other"), mirror=mirror)
+    if witness == "transaction":
+        story.attempt(got(b"b", b"2"), outcome=Outcome.NOT_APPLIED, mirror=mirror)
+    story.read(got(b"a", b"2"), mirror=mirror)
+    with finds("stale"):
+        story.commit()
+
+
+def test_handle_has_not_seen_the_state_of_a_call_that_has_failed_or_still_runs(story, mirror):
+    story.attempt(outcome=Outcome.NOT_APPLIED, mirror=mirror)
+    with story.reading(mirror) as earlier:
+        story.read(got(b"a", b"2"), mirror=mirror)
+        earlier.steps.append(got(b"a", b"1"))
+    story.commit()
+
+
+def test_first_run_of_transact_may_be_behind_its_handle(story, mirror):
+    story.read(got(b"a", b"2"), mirror=mirror)
+    story.end(story.attempt(got(b"a", b"1"), mirror=mirror), Outcome.NOT_APPLIED, Freshness.TENTATIVE)
+    story.commit()
+
+
+@pytest.mark.parametrize("outcome, anomaly", [(Outcome.NOT_APPLIED, "stale"), (Outcome.COMMITTED, "conflict")])
+def test_finds_a_transaction_that_has_the_lag_of_its_mirror(story, mirror, outcome, anomaly):
+    attempt = story.attempt(got(b"a", b"1"), outcome=outcome, mirror=mirror)
+    with finds(anomaly):
+        story.stream(attempt.steps) if outcome is Outcome.COMMITTED else story.commit()
+
+
+def test_finds_a_current_read_that_is_older_than_what_a_mirror_has_shown(story, mirror):
+    writer = story.attempt(put(b"a", b"3"))
+    story.read(got(b"a", b"3"), mirror=mirror)
+    story.read(got(b"a", b"2"))
+    story.stream(writer.steps)
+    with finds("stale"):
         story.commit()
 
 
