@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three members as docs/server/cluster.md sets them up, with an encrypted archive on MinIO."""
+"""Three members as docs/server/cluster.md sets them up, with an encrypted archive on MinIO, and HAProxy."""
 import contextlib
 import json
 import os
@@ -9,17 +9,22 @@ import grpc
 
 import pki
 from archiving import Member
+from balancers import start_haproxy
 from etcd import rpc_pb2
 from firn.v1 import database_pb2
 from object_stores import BUCKET, CREDENTIALS, Minio
+from ports import free_port
 from program import run
 from scrape import Scrape, fetch
+from servers import Server
 from waiting import until
 
 PREFIX = b"/registry/"
 USER, TRANSACTION_USER = "apiserver", "clerk"
 GRANTS = {USER: [f"--prefix {PREFIX.decode()}"],
           TRANSACTION_USER: ["--all", "--all-keyspaces"]}  # The stream of changes covers all keys.
+# Members do not see the certificates of the balancer's clients. This user has TRANSACTION_USER's role.
+PASSWORD_USER, PASSWORD = "teller", "correct-horse"
 SECONDS_MAX = 240  # For any wait. The machine may be saturated.
 # Each member has an address of its own, so that nothing takes its ports while it is down.
 HOSTS = ("127.0.80.1", "127.0.80.2", "127.0.80.3")
@@ -97,6 +102,23 @@ class SecureMember(Member):
         return json.loads(self.firn(*words, "--json", "--timeout", SECONDS_MAX).stdout)
 
 
+class Balancer(Server):
+    """HAProxy with TLS on both sides, and a certificate that names no user. It listens on loopback,
+    so its clients take it for a tunnel and never go around it."""
+
+    def __init__(self, directory, certificates, members):
+        super().__init__(directory)
+        directory.mkdir()
+        self._port, self._members = free_port(), members
+        self.address = f"127.0.0.1:{self._port}"
+        stem, bundle = pki.issue(certificates, "balancer", "IP:127.0.0.1"), directory / "bundle.pem"
+        bundle.write_text("".join(stem.with_suffix(suffix).read_text() for suffix in (".pem", ".key")))
+        self._tls = f"crt {bundle} ca-file {certificates}/ca.pem"
+
+    def start(self):
+        start_haproxy(self, self._port, [each.addresses["client"] for each in self._members], self._tls)
+
+
 class Deployment(contextlib.ExitStack):
     """Leaving it kills all processes, and saves their logs in the directory."""
 
@@ -107,7 +129,7 @@ class Deployment(contextlib.ExitStack):
         self.key_file = directory / "archive.key"
         self.bucket_folder = directory / "minio/data" / BUCKET
         self.members = []
-        self.bucket = self.url = None
+        self.bucket = self.url = self.balancer = None
 
     def start(self, retention):
         self.certificates.mkdir()
@@ -131,14 +153,19 @@ class Deployment(contextlib.ExitStack):
         for user, grants in GRANTS.items():
             commands += [f"role add {user}", *(f"role grant {user} readwrite {keys}" for keys in grants),
                          f"user add {user} --no-password", f"user grant {user} {user}"]
+        commands += [f"user add {PASSWORD_USER}", f"user grant {PASSWORD_USER} {TRANSACTION_USER}"]
         for command in *commands, "auth enable":
             run(*command.split(), "--endpoints", first.addresses["client"], "--timeout", SECONDS_MAX,
-                **first.environment)
+                given=PASSWORD, **first.environment)
+        self.balancer = self._own(Balancer(self.directory / "balancer", self.certificates, self.members))
+        self.balancer.start()
 
-    def database_url(self, user, timeout):
+    def database_url(self, user):
         hosts, files = ",".join(each.addresses["client"] for each in self.members), self.certificates
-        return (f"firns://{hosts}?ca={files}/ca.pem&cert={files}/{user}.pem&key={files}/{user}.key"
-                f"&timeout={timeout}")
+        return f"firns://{hosts}?ca={files}/ca.pem&cert={files}/{user}.pem&key={files}/{user}.key"
+
+    def balancer_url(self):
+        return f"firns://{PASSWORD_USER}:{PASSWORD}@{self.balancer.address}?ca={self.certificates}/ca.pem"
 
     def new_member(self, directory, host=HOSTS[0], **settings):
         return SecureMember(directory, host, self.certificates, **settings)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs three members with TLS, users and an encrypted archive under Kubernetes' load, transactions
-and recurring faults, for FIRN_SOAK_MINUTES or until every kind of fault has occurred (docs/internals/testing.md).
+of several kinds of clients and recurring faults, for FIRN_SOAK_MINUTES or until every kind of fault has
+occurred (docs/internals/testing.md).
 
 FIRN_ENDURANCE_RATE sets the requests per second. FIRN_ENDURANCE_SEED repeats the choice of faults,
 though real processes are not deterministic."""
@@ -16,6 +17,7 @@ import grpc
 import pytest
 
 import resources
+from agent_commands import command_of
 from deployment import BUCKET_ACCESS, PREFIX, SECONDS_MAX, Deployment
 from etcd import rpc_pb2
 from faults import Faults
@@ -156,15 +158,19 @@ def endure(deployment):
                 say(f"faults: {listed(faults.counts)}")
                 say(f"load: {listed(load.counts)}")
                 say(f"errors: {listed(load.errors)}")
-                say(f"transactions: {listed(transactions.counts)}")
+                for client in transactions.clients:
+                    say(f"{client.kind.name}: {listed(client.report())}")
         leaks = report_resources(sampler, faults.survivor, start, end)
         check_engine_was_busy(faults.survivor, load)
         check_members_agree(members, load, history)
         transactions.finish()
+        totals = {client.kind.name: client.totals() for client in transactions.clients}
         faults.await_archives()
     load.check()
     say(f"history: {history.revision:,} revisions are linearizable, "
         f"and {transactions.history.position:,} commits are strictly serializable")
+    for name, counts in totals.items():
+        say(f"  {name}: {listed(counts)}")
     check_and_remove_members(members, faults.damaged)
     check_bucket(deployment, history, transactions.history, faults.marks, faults.survivor)
     assert leaks == []
@@ -173,6 +179,9 @@ def endure(deployment):
 def test_cluster_stays_correct_and_flat_under_load_and_faults():
     if reason := Minio.missing():
         pytest.skip(reason)
+    if not shutil.which("haproxy"):
+        pytest.skip("needs haproxy on PATH: ./dev unpacks it")
+    command_of("go")  # Skips without Go, and builds the agent before the load begins.
     directory = pathlib.Path(tempfile.mkdtemp(prefix="firn-endurance-"))
     say(f"FIRN_ENDURANCE_SEED={SEED}; a failure leaves the logs, samples and data in {directory}")
     (directory / "seed").write_text(f"{SEED}\n")

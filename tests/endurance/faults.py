@@ -22,7 +22,7 @@ class Faults:
         self.counts = collections.Counter()
         self.marks = []
         self.damaged = collections.defaultdict(set)  # File names, by member.
-        self._members, self._bucket = deployment.members, deployment.bucket
+        self._members, self._bucket, self._balancer = deployment.members, deployment.bucket, deployment.balancer
         self._load, self._history, self._transactions = load, history, transactions
         self._random = random.Random(seed)
         # It is never damaged. Restarts hide leaks, so after a while it is not killed either.
@@ -43,6 +43,7 @@ class Faults:
             "bucket hanging": lambda: self._outage(self._bucket.pause, self._bucket.resume),
             "leader killed without a bucket": lambda: self._outage(
                 self._bucket.kill, self._bucket.start, lambda: self._kill(self._victim(leads=True))),
+            "balancer killed": self._kill_balancer,
             "all killed": self._kill_all}
 
     def rounds(self, spare_survivor_at):
@@ -78,6 +79,7 @@ class Faults:
             self._load.until(lambda: has_archived(member), f"the archive of {member.name}")
 
     def _await_recovery(self):
+        self._balancer.check_alive()
         for member in self._members:
             self._load.until(lambda: member.check_alive() or member.is_ready(), f"{member.name} ready")
         self._serve(self._members, 0)
@@ -91,9 +93,9 @@ class Faults:
             self.marks.append(Mark(f"{when}: {self._name}", self._history.moment(moment), attempt, may_be_lost))
 
     def _serve(self, members, seconds):
-        """Waits for the writes that the load makes in about that time, and for transactions."""
+        """Waits for the writes that the load makes in about that time, and for each of the other clients."""
         self._load.await_writes(self._load.rate * seconds / 2, members)
-        self._transactions.await_commits(members)
+        self._transactions.await_progress(members)
 
     def _others(self, member):
         return [each for each in self._members if each is not member]
@@ -133,9 +135,10 @@ class Faults:
 
     @contextlib.contextmanager
     def _killed(self, *members):
-        for member in members:
-            member.check_alive()
-            member.signal(signal.SIGKILL)
+        with self._transactions.rush():
+            for member in members:
+                member.check_alive()
+                member.signal(signal.SIGKILL)
         for member in members:
             member.kill()
             assert member.process.returncode == -signal.SIGKILL, member.name
@@ -166,6 +169,15 @@ class Faults:
         with self._killed(*self._members):
             self._mark("during", may_be_lost=True)
         assert self._leader().metrics().sum("firn_raft_term") > term
+
+    def _kill_balancer(self):
+        with self._transactions.rush():
+            self._balancer.check_alive()
+            self._balancer.kill()
+        with self._transactions.without_balancer():
+            self._serve(self._members, self._random.uniform(1, 5))
+            self._mark("during")
+        self._balancer.start()
 
     def _pause(self, member):
         member.pause()

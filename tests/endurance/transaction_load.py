@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the transactions through the library's client, beside the load on etcd's API. Every attempt
-and every change goes to the history."""
+"""Runs the transactions and the mirrors' reads through each kind of client, beside the load on etcd's
+API. Every attempt and every change goes to the history."""
 import collections
 import contextlib
+import dataclasses
 import random
 import threading
 import time
@@ -11,21 +12,17 @@ from collections.abc import Iterator
 import grpc
 
 import firn
+from clients import KINDS, TRANSIENT, Client, PythonClient, new_client
 from deployment import SECONDS_MAX, TRANSACTION_USER, Deployment, SecureMember
 from firn.v1 import database_pb2
 from load import CALL_SECONDS_MAX, RETRY_SECONDS, Load, end_of
-from serializability import Attempt, Outcome, Read, TransactionHistory
-from transactions import ALL, CONFLICTING, KEYSPACES, WEIGHTS, Body, Recorder, audit, deposit
+from serializability import Attempt, Freshness, Outcome, Read, TransactionHistory
+from transactions import (ALL, CONFLICTING, DEFAULT, KEYSPACES, WEIGHTS, Body, Recorder, Views, audit, deposit,
+                          look_up, tally)
 
-WORKERS = 6
-RATE_SHARE = 0.2  # Transactions for each request to etcd's API.
-# The workers share two clients. The first retries through a failover, and the second gives up.
-TIMEOUTS = "20s", "500ms"
+# For each request to etcd's API: the transactions of one worker, and the reads of one mirror's reader.
+WORKER_SHARE, READER_SHARE = 1 / 30, 1 / 10
 THINK_SECONDS_MAX, POLL_SECONDS = 0.05, 0.2
-# What faults and contention may cause. Any other error fails the run.
-TRANSIENT = firn.Conflict, firn.SnapshotLost, firn.StoreUnavailable, firn.UnknownOutcome, firn.Corruption
-
-Client = dict[str, firn.Database]  # Its keyspaces, by name.
 
 
 def read_member(member: SecureMember, timeout: float) -> list[Read]:
@@ -40,74 +37,118 @@ def read_member(member: SecureMember, timeout: float) -> list[Read]:
             for name, result in zip(ids, response.results, strict=True)]
 
 
+@dataclasses.dataclass
+class Worker:
+    number: int
+    client: Client
+    last_commit: int = 0  # The number of its attempt.
+
+
 class TransactionLoad(contextlib.ExitStack):
     """Runs in threads from `start` until it is left. `load.check` raises what they have found."""
 
     def __init__(self, deployment: Deployment, load: Load) -> None:
         super().__init__()
         self.history = TransactionHistory()
-        self.counts: collections.Counter[str] = collections.Counter()
+        self.clients: list[Client] = []
         self.written_bytes = 0
         self._deployment, self._load = deployment, load
-        self._clients: list[Client] = []
-        self._last_commits = [0] * WORKERS  # The numbers of their attempts.
-        self._lock = threading.Lock()  # For the counts.
-        self._workers: list[threading.Thread] = []
+        self._workers: list[Worker] = []
+        self._is_rush = self._lacks_balancer = False
+        self._requesters: list[threading.Thread] = []
         self._followers: list[threading.Thread] = []
-        self._stops_workers, self._stops_followers = threading.Event(), threading.Event()
+        self._stops_requests, self._stops_followers = threading.Event(), threading.Event()
 
     def start(self) -> None:
-        with firn.open(self._deployment.database_url("root", f"{SECONDS_MAX}s"),
+        with firn.open(f"{self._deployment.database_url('root')}&timeout={SECONDS_MAX}",
                        change_retention=SECONDS_MAX) as database:
             for name in filter(None, KEYSPACES):
                 database.keyspace(name)
             with database.snapshot() as snapshot:
                 sequence = snapshot.sequence
-        self._clients = [self._load.until(lambda: self._open(timeout), "a client") for timeout in TIMEOUTS]
+        for kind in KINDS:
+            client = self.enter_context(new_client(kind))
+            url = kind.url(self._deployment)
+            self._load.until(lambda: client.try_open(url), f"the open of {kind.name}")
+            self.clients.append(client)
+            for _ in range(kind.workers):
+                self._workers.append(Worker(len(self._workers), client))
         self.callback(self._load.stop, self._followers, self._stops_followers)
         self.callback(self.stop_requests)
-        self._load.spawn(self._followers, self._follow, sequence)
-        for worker in range(WORKERS):
-            self._load.spawn(self._workers, self._work, worker)
+        self._load.spawn(self._followers, self._follow, self.clients[0], sequence)
+        for worker in self._workers:
+            self._load.spawn(self._requesters, self._work, worker)
+        for client in self._mirrored():
+            self._load.spawn(self._requesters, self._read, client)
 
     def stop_requests(self) -> None:
-        self._load.stop(self._workers, self._stops_workers)
+        self._load.stop(self._requesters, self._stops_requests)
 
-    def await_commits(self, members: list[SecureMember]) -> None:
-        """Checks the keys of each member, and waits until each worker has committed a new transaction."""
+    def await_progress(self, members: list[SecureMember]) -> None:
+        """Checks the keys of each member. Waits until each worker has committed a new transaction, and
+        each mirror has served a new read."""
+        def can_work(client: Client) -> bool:
+            return not (self._lacks_balancer and client.kind.is_balanced)
         last = self._audit(members)
-        self._load.until(lambda: min(self._last_commits) > last.number,
-                         lambda: f"a commit of each worker after attempt {last.number}: {self._last_commits}")
+        self._await_commits([each for each in self._workers if can_work(each.client)], last)
+        for client in filter(can_work, self._mirrored()):
+            before = client.mirror_status()["local_reads"]
+            self._load.until(lambda: client.has_read_locally(last.number, before),
+                             lambda: f"a local read of {client.kind.name}: {client.mirror_status()}")
         self._await_check(last)
+
+    @contextlib.contextmanager
+    def rush(self) -> Iterator[None]:
+        """The workers behind the balancer add without a pause, so that a kill hits writes in flight."""
+        self._is_rush = True
+        self._await_commits(self._balanced_workers(), self._now())
+        yield
+        self._is_rush = False
+
+    @contextlib.contextmanager
+    def without_balancer(self) -> Iterator[None]:
+        """The block lasts until the mirrors behind the balancer have exceeded their lag. No client may
+        have found a way around it."""
+        self._lacks_balancer, began = True, self._now()
+        yield
+        for client in self._mirrored():
+            if client.kind.is_balanced:
+                self._load.until(lambda: client.mirror_status()["state"] != "current",
+                                 f"{client.kind.name} to fall behind")
+        for worker in self._balanced_workers():
+            assert worker.last_commit < began.number, f"{worker.client.kind.name} has bypassed the balancer"
+        self._lacks_balancer = False
 
     def finish(self) -> None:
         """Call it after `stop_requests`. One more commit makes all earlier attempts checkable."""
-        last = self._audit(self._deployment.members)
-        self._load.until(lambda: self._run(random.Random(0), 0, deposit) or self._last_commits[0] > last.number,
+        last, worker = self._audit(self._deployment.members), self._workers[0]
+        self._load.until(lambda: self._run(random.Random(0), worker, deposit) or worker.last_commit > last.number,
                          "the last commit")
         self._await_check(last)
+        for client in self.clients:
+            client.check_has_worked()
+        counts = sum((client.counts for client in self.clients), collections.Counter())
         for body in CONFLICTING:
-            assert self.counts[body.__name__] and self.counts[f"{body.__name__} Conflict"], self.counts
+            assert counts[f"{body.__name__} Conflict"], counts
+
+    def _mirrored(self) -> list[PythonClient]:
+        return [client for client in self.clients if client.mirror]
+
+    def _balanced_workers(self) -> list[Worker]:
+        return [worker for worker in self._workers if worker.client.kind.is_balanced]
+
+    def _now(self) -> Attempt:
+        """Attempts that begin later have higher numbers."""
+        with self.history.reading() as attempt:
+            return attempt
+
+    def _await_commits(self, workers: list[Worker], after: Attempt) -> None:
+        def idle() -> list[str]:
+            return [each.client.kind.name for each in workers if each.last_commit < after.number]
+        self._load.until(lambda: not idle(), lambda: f"a commit after attempt {after.number} of {idle()}")
 
     def _await_check(self, attempt: Attempt) -> None:
         self._load.until(lambda: attempt.ceiling is not None, "a new commit in the stream of changes")
-
-    def _count(self, what: str) -> None:
-        with self._lock:
-            self.counts[what] += 1
-
-    @contextlib.contextmanager
-    def _tolerating(self, what: str) -> Iterator[None]:
-        try:
-            yield
-        except TRANSIENT as error:
-            self._count(f"{what} {type(error).__name__}")
-
-    def _open(self, timeout: str) -> Client | None:
-        with self._tolerating("open"):
-            database = self.enter_context(firn.open(self._deployment.database_url(TRANSACTION_USER, timeout)))
-            return {name: database.keyspace(name) if name else database for name in KEYSPACES}
-        return None
 
     def _audit(self, members: list[SecureMember]) -> Attempt:
         """Returns the read of the last member."""
@@ -118,58 +159,74 @@ class TransactionLoad(contextlib.ExitStack):
                 except grpc.RpcError as error:
                     self._load.tolerate(error)
                     return None
-            self._count("read of a member")
             return attempt
         return [self._load.until(lambda: read(each), f"the keys of {each.name}") for each in members][-1]
 
-    def _work(self, rng: random.Random, worker: int) -> None:
+    def _turns(self, rng: random.Random, share: float) -> Iterator[None]:
         due = time.monotonic()
-        while not self._stops_workers.wait(due - time.monotonic()):
-            due = max(due, time.monotonic() - 1) + rng.expovariate(self._load.rate * RATE_SHARE / WORKERS)
+        while not self._stops_requests.wait(due - time.monotonic()):
+            due = max(due, time.monotonic() - 1) + rng.expovariate(self._load.rate * share)
+            yield
+
+    def _work(self, rng: random.Random, worker: Worker) -> None:
+        for _ in self._turns(rng, WORKER_SHARE):
             self._run(rng, worker, rng.choices(list(WEIGHTS), list(WEIGHTS.values()))[0])
+            while self._is_rush and worker.client.kind.is_balanced and not self._stops_requests.is_set():
+                self._run(rng, worker, tally)
 
-    def _run(self, rng: random.Random, worker: int, body: Body) -> None:
-        """Either makes a single attempt, or lets `transact` repeat it and hold back other writers."""
-        client, seed = self._clients[worker % len(self._clients)], rng.random()
-        attempt, has_run = self.history.begin(), False
+    def _read(self, rng: random.Random, client: PythonClient) -> None:
+        for _ in self._turns(rng, READER_SHARE):
+            self._look_up(rng, client)
 
-        def run_body(transaction: firn.Transaction) -> None:
-            nonlocal attempt, has_run
+    def _look_up(self, rng: random.Random, client: PythonClient) -> None:
+        with self.history.reading(client.mirror) as attempt, client.tolerating(look_up.__name__):
+            look_up(rng, Recorder(client.keyspaces, attempt, lambda: None), client.kind.keyspace)
+            client.count(look_up.__name__)
+            client.last_read = attempt.number
+
+    def _run(self, rng: random.Random, worker: Worker, body: Body) -> None:
+        """Either makes a single attempt, or lets `transact` repeat it and hold back other writers.
+        A handle with a mirror then reads at once, when the mirror is most likely to lack the write."""
+        client, seed = worker.client, rng.random()
+        run = client.run_plainly if body is tally else rng.choice([client.run_once, client.transact])
+        attempt, has_run = self.history.begin(client.mirror), False
+        freshness = Freshness.TENTATIVE if client.mirror and run == client.transact else Freshness.CURRENT
+
+        def run_body(views: Views) -> None:
+            nonlocal attempt, has_run, freshness
             if has_run:
-                self.history.end(attempt, Outcome.NOT_APPLIED)
-                attempt = self.history.begin()
-                self._count("rerun")
+                self.history.end(attempt, Outcome.NOT_APPLIED, freshness)
+                attempt, freshness = self.history.begin(client.mirror), Freshness.CURRENT
+                client.count("rerun")
             has_run = True
-            recorder = Recorder(transaction, client, attempt,
-                                lambda: self._stops_workers.wait(rng.uniform(0, THINK_SECONDS_MAX)))
+            recorder = Recorder(views, attempt,
+                                lambda: self._stops_requests.wait(rng.uniform(0, THINK_SECONDS_MAX)))
             body(random.Random(seed), recorder)
-            if body is not audit:
-                recorder.write_receipt(worker)
+            if body not in (audit, tally):
+                recorder.write_receipt(worker.number)
 
-        with self._tolerating(body.__name__):
+        with client.tolerating(body.__name__):
             try:
-                if rng.random() < 0.5:
-                    client[""].transact(run_body)
-                else:
-                    with client[""].transaction() as transaction:
-                        run_body(transaction)
+                run(run_body)
             except TRANSIENT as error:
                 is_unknown = isinstance(error, firn.UnknownOutcome)
-                self.history.end(attempt, Outcome.UNKNOWN if is_unknown else Outcome.NOT_APPLIED)
+                self.history.end(attempt, Outcome.UNKNOWN if is_unknown else Outcome.NOT_APPLIED, freshness)
                 raise
-            self._count(body.__name__)
+            client.count(body.__name__)
             if body is audit:
                 self.history.end(attempt, Outcome.NOT_APPLIED)
             else:
                 self.history.end(attempt, Outcome.COMMITTED)
-                self._last_commits[worker] = attempt.number
+                worker.last_commit = attempt.number
+        if client.mirror:
+            self._look_up(rng, client)
 
-    def _follow(self, _: random.Random, sequence: int) -> None:
+    def _follow(self, _: random.Random, client: PythonClient, sequence: int) -> None:
         """After an error, a new stream resumes behind the last change, which may be inside a commit."""
         changes = []
         while not self._stops_followers.wait(RETRY_SECONDS):
-            with self._tolerating("changes"):
-                stream = self._clients[0][""].changes_since(sequence)
+            with client.tolerating("changes"):
+                stream = client.keyspaces[DEFAULT].changes_since(sequence)
                 while not self._stops_followers.wait(POLL_SECONDS):
                     for change in stream:
                         changes.append(change)

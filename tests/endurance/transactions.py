@@ -2,8 +2,8 @@
 """The transactions of the run, on a bounded set of keys. A Recorder notes each of their steps."""
 import random
 from collections.abc import Callable
+from typing import Any
 
-import firn
 from load import end_of, new_value
 from serializability import RECEIPT, Attempt, Read, Write
 
@@ -12,12 +12,13 @@ ALL = b"/"  # The prefix of every key.
 ACCOUNT_COUNT, BUSY_ACCOUNT_COUNT = 40, 3  # A scan of all needs a second page.
 ROOM_COUNT, BOOKINGS_MAX = 2, 4
 
+Views = dict[str, Any]  # By keyspace. Each has the reads and writes of a firn.Transaction.
+
 
 class Recorder:
-    def __init__(self, transaction: firn.Transaction, keyspaces: dict[str, firn.Database],
-                 attempt: Attempt, think: Callable[[], object]) -> None:
+    def __init__(self, views: Views, attempt: Attempt, think: Callable[[], object]) -> None:
         self.think = think  # Gives other transactions the time to interfere.
-        self._views = {name: transaction.keyspace(each) for name, each in keyspaces.items()}
+        self._views = views
         self._number, self._steps = attempt.number, attempt.steps
 
     def get(self, keyspace: str, *keys: bytes) -> list[bytes | None]:
@@ -37,8 +38,8 @@ class Recorder:
         self._steps.append(Write(keyspace, "put", key, value))
 
     def add(self, keyspace: str, key: bytes, number: int) -> None:
+        self._steps.append(Write(keyspace, "add", key, b"%d" % number))  # First, as a plain add commits.
         self._views[keyspace].add(key, number)
-        self._steps.append(Write(keyspace, "add", key, b"%d" % number))
 
     def delete(self, keyspace: str, key: bytes) -> None:
         self._views[keyspace].delete(key)
@@ -52,6 +53,10 @@ class Recorder:
         """The counter is never overwritten, so a lost or doubled commit shows in every later state."""
         self.put(DEFAULT, RECEIPT + b"%d" % worker, b"%d" % self._number)
         self.add(DEFAULT, b"/commits", 1)
+
+    def add_receipt(self) -> None:
+        """A single write that is both a receipt and such a counter."""
+        self.add(DEFAULT, RECEIPT + b"sum", self._number)
 
 
 def _account(rng: random.Random) -> bytes:
@@ -106,6 +111,20 @@ def audit(rng: random.Random, transaction: Recorder) -> None:
         transaction.think()
 
 
+def tally(_: random.Random, handle: Recorder) -> None:
+    """Is a plain add outside any transaction, which the client resends in its own way."""
+    handle.add_receipt()
+
+
+def look_up(rng: random.Random, handle: Recorder, keyspace: str) -> None:
+    """Is one plain read. Nearly every commit changes the default keyspace."""
+    if keyspace == ROOMS or rng.random() < 0.5:
+        handle.scan(keyspace, ALL, reverse=rng.random() < 0.5)
+    else:
+        keys = [b"/commits", RECEIPT + b"sum"] if keyspace == DEFAULT else [_account(rng), _account(rng)]
+        handle.get(keyspace, *rng.sample(keys, rng.randint(1, 2)))
+
+
 Body = Callable[[random.Random, Recorder], None]
-WEIGHTS: dict[Body, int] = {transfer: 25, deposit: 20, change_shift: 20, book: 25, audit: 10}
+WEIGHTS: dict[Body, int] = {transfer: 25, deposit: 20, change_shift: 20, book: 25, audit: 10, tally: 15}
 CONFLICTING = transfer, change_shift, book

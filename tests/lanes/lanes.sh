@@ -86,6 +86,7 @@ lane_timed() {
 
 lane_endurance() {
   provide_conda_program minio minio-server
+  unpack_proxies
   build_targets dev all
   # Verbose, to show the faults as they occur, and the report.
   FIRN_SOAK_MINUTES=$SOAK_MINUTES run_ctest dev -L '^endurance$' --verbose --timeout $((SOAK_MINUTES * 120 + 1800))
