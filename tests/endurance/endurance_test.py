@@ -144,7 +144,7 @@ def endure(deployment):
     check_user_is_confined(members[0])
     with Load(members, history, SEED, RATE) as load, TransactionLoad(deployment, load) as transactions:
         faults = Faults(deployment, load, history, transactions, SEED)
-        with resources.Sampler(members, deployment.bucket_folder,
+        with resources.Sampler(members, deployment.balancer, deployment.bucket_folder,
                                lambda: load.written_bytes + transactions.written_bytes,
                                deployment.directory / "samples.csv") as sampler:
             transactions.start()

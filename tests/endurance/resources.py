@@ -10,19 +10,24 @@ import csv
 import os
 import pathlib
 import re
+import socket
 import statistics
+import struct
 import threading
 import time
 
 MIB = 1 << 20
 SAMPLE_SECONDS, BUCKET_SAMPLE_SECONDS = 1, 15
 SAMPLES_MIN = 10  # In a third.
+PROCESS_ENDED = FileNotFoundError, ProcessLookupError, PermissionError
+TCP_ESTABLISHED = "01"
 
 Allowance = collections.namedtuple("Allowance", "amount share")  # The share is of the early level.
 ALLOWANCES = {
     "resident MiB": Allowance(4, 0.1),
     "anonymous MiB": Allowance(2, 0.1),  # Without the pages of the program and of mapped files.
-    "descriptors": Allowance(4, 0),  # Without one for each table and blob file that exists.
+    # Without one for each table and blob file that exists, and for each connection of the balancer's pool.
+    "descriptors": Allowance(4, 0),
     "threads": Allowance(2, 0),
     "disk MiB": Allowance(4, 0.25),
     "files": Allowance(20, 0.25),
@@ -78,15 +83,32 @@ def file_statuses(folder):
                 yield os.stat(os.path.join(parent, name))
 
 
+def descriptor_targets(pid):
+    for descriptor in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            yield os.readlink(descriptor)
+
+
+def connections_of(pid):
+    """Counts the established IPv4 connections of a process by their remote address. One that only the
+    other side has kept open is not among them."""
+    counts = collections.Counter()
+    with contextlib.suppress(*PROCESS_ENDED):
+        targets = set(descriptor_targets(pid))
+        for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:]:
+            _, _, remote, state, _, _, _, _, _, inode, *_ = line.split()
+            if state == TCP_ESTABLISHED and f"socket:[{inode}]" in targets:
+                host, port = (int(part, 16) for part in remote.split(":"))
+                counts[f"{socket.inet_ntoa(struct.pack('=I', host))}:{port}"] += 1
+    return counts
+
+
 def usage_of(pid, folder):
     """Returns None if the process has ended or is paused."""
-    process, targets = pathlib.Path(f"/proc/{pid}"), []
     try:
-        for descriptor in (process / "fd").iterdir():
-            with contextlib.suppress(FileNotFoundError):
-                targets.append(os.readlink(descriptor))
-        status = dict(re.findall(r"(?m)^(\w+):\s+(\w+)", (process / "status").read_text()))
-    except (FileNotFoundError, ProcessLookupError, PermissionError):
+        targets = list(descriptor_targets(pid))
+        status = dict(re.findall(r"(?m)^(\w+):\s+(\w+)", pathlib.Path(f"/proc/{pid}/status").read_text()))
+    except PROCESS_ENDED:
         return None
     if "VmRSS" not in status or status["State"] == "T":
         return None
@@ -102,11 +124,11 @@ def usage_of(pid, folder):
 class Sampler:
     """Samples in a thread while it is entered, and also writes the members' samples to a file."""
 
-    def __init__(self, members, bucket_folder, written_bytes, path):
+    def __init__(self, members, balancer, bucket_folder, written_bytes, path):
         self.samples = {member.name: [] for member in members}
         self.bucket_sizes = []
         self._members, self._bucket_folder, self._written_bytes = members, bucket_folder, written_bytes
-        self._path = path
+        self._balancer, self._path = balancer, path
         self._stops = threading.Event()
         self._thread = threading.Thread(target=self._run, daemon=True)
 
@@ -127,7 +149,9 @@ class Sampler:
                 now = time.monotonic()
                 usages = {member: usage_of(member.pid, member.data) for member in self._members}
                 if all(usages.values()):  # Without a peer, a member has fewer connections.
+                    pooled = connections_of(self._balancer.pid)
                     for member, usage in usages.items():
+                        usage["descriptors"] -= pooled[member.addresses["client"]]
                         self.samples[member.name].append(Sample(now, usage))
                         table.writerow([round(now - began), member.name, member.pid,
                                         *(round(usage[name], 2) for name in ALLOWANCES)])

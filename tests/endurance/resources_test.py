@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rule for flat resources accepts sawtooths and peaks, and finds planted leaks."""
 import os
+import socket
 import subprocess
 
 import pytest
 
-from resources import ALLOWANCES, BUCKET_ALLOWANCE, Sample, bucket_costs, exceeds, leaks, levels, usage_of
+from resources import (ALLOWANCES, BUCKET_ALLOWANCE, Sample, bucket_costs, connections_of, exceeds, leaks, levels,
+                       usage_of)
 
 SECONDS = 2000  # About the steady stretch of an hour's run.
 TROUGHS = {"resident MiB": 70, "anonymous MiB": 40, "descriptors": 50, "threads": 70, "disk MiB": 20,
@@ -48,6 +50,16 @@ def test_missing_samples_are_not_flat():
 def test_a_bucket_may_not_grow_ever_faster(power, is_found):
     early, late = bucket_costs([(written, 3 * written ** power) for written in range(100)])
     assert exceeds(late, early, BUCKET_ALLOWANCE) == is_found
+
+
+def test_a_connection_that_its_client_has_closed_is_not_of_the_pool():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        address = "{}:{}".format(*listener.getsockname())
+        with socket.create_connection(listener.getsockname()) as client, listener.accept()[0]:
+            assert connections_of(os.getpid())[address] == 1
+            assert connections_of(os.getppid())[address] == 0
+            client.close()
+            assert connections_of(os.getpid())[address] == 0
 
 
 def test_a_deleted_table_that_stays_open_counts_as_a_descriptor(tmp_path):
