@@ -251,6 +251,13 @@ def test_every_lane_of_the_soak_has_inputs(dev):
     assert set(dev("echo ${LANES[soak]}")[1].split()) <= set(inputs.RULES["ignored_groups"])
 
 
+def test_no_lane_ignores_what_its_tests_run():
+    pages = subprocess.check_output(["git", "grep", "-l", "^```golden", "--", "*.md"], cwd=ROOT, text=True).split()
+    run = [(lane, page) for lane in ("arm64", "asan", "threads") for page in pages]
+    run += [("outside", name) for name in ("docs/internals/etcd-suites.md", "src/archive/s3/conformance_test.cc")]
+    assert pages and [each for each in run if not inputs.is_input(*each)] == []
+
+
 def test_each_ignored_pattern_matches_a_file():
     files = inputs.all_files()
     assert [pattern for group in inputs.RULES["groups"].values() for pattern in group

@@ -31,6 +31,8 @@ def all_files() -> list[str]:
 
 
 def is_input(lane: str, name: str) -> bool:
+    if any(fnmatch.fnmatchcase(name, pattern) for pattern in RULES["tested_pages"]):
+        return True
     patterns = [pattern for group in RULES["ignored_groups"][lane]
                 for pattern in RULES["groups"][group]]
     return not any(fnmatch.fnmatchcase(name, pattern) for pattern in (RECORDS, *patterns))
