@@ -157,7 +157,8 @@ def test_a_lane_runs_if_its_inputs_have_changed_or_are_in_doubt(dev, change, lan
 @pytest.mark.usefixtures("clone")
 @pytest.mark.parametrize("spoiler", [
     "lane_install() { false; }", "lane_install() { skip 'needs root'; }",
-    "lane_install() { echo >>src/db/engine.cc; }", "export PYTEST_ADDOPTS=-kpip"])
+    "lane_install() { echo >>src/db/engine.cc; }", "export PYTEST_ADDOPTS=-kpip",
+    "export FIRN_SUITE_TESTS=TestKV", "export FIRN_ENDURANCE_RATE=1"])
 def test_only_a_whole_pass_of_unchanged_inputs_is_recorded(dev, tmp_path, spoiler):
     dev(f"{spoiler}; cmd_check install")
     assert not (tmp_path / "tests/lanes/passed/install").exists()

@@ -20,7 +20,8 @@ import inputs
 LOCAL = inputs.ROOT / "build/lanes/results"
 COMMITTED = inputs.ROOT / "tests/lanes/passed"
 # These make a run leave tests out, or change what they expect.
-PARTIAL_RUN = ("PYTEST_", "GTEST_", "GOLDEN_", "FIRN_SAMPLE", "FIRN_SEED", "FIRN_SIMULATION")
+PARTIAL_RUN = ("PYTEST_", "GTEST_", "GOLDEN_", "FIRN_SAMPLE", "FIRN_SEED", "FIRN_SIMULATION",
+               "FIRN_ENDURANCE_", "FIRN_MISFORTUNE_", "FIRN_PARITY_", "FIRN_STREAM_", "FIRN_SUITE_", "FIRN_TWIN_")
 
 
 @dataclasses.dataclass(frozen=True)
