@@ -77,4 +77,5 @@ def main(seconds: float, root: int, mark: pathlib.Path) -> None:
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # It ends with the lane.
     main(float(sys.argv[1]), int(sys.argv[2]), pathlib.Path(sys.argv[3]))

@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -46,7 +47,8 @@ def _dev(tmp_path):
                  if not name.startswith(("PYTEST_", "TEST_SECONDS"))}
         done = subprocess.run(["bash", "-c", f"source ./dev\n{stand_ins}\n{commands}"],
                               cwd=tmp_path, env={**usual, "CTEST": ctest, "CI": ci}, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+                              start_new_session=True, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         return done.returncode, done.stdout
     return dev
 
@@ -213,6 +215,13 @@ def test_an_interrupted_soak_keeps_its_passes(dev, tmp_path):
     assert not (tmp_path / "tests/lanes/passed").exists()
     assert soak(dev, "cmd_soak") == (0, "outside musl", {})
     assert len(list((tmp_path / "tests/lanes/passed").iterdir())) == 4
+
+
+@pytest.mark.usefixtures("clone")
+def test_ctrl_c_ends_the_soak_and_is_no_failure_of_the_lane(dev):
+    assert dev("cmd_soak 1 gcc")[0] == 0
+    code, output = dev("""lane_gcc() { sh -c 'trap "exit 2" INT; kill -INT 0'; }; cmd_soak 1 gcc fuzz""")
+    assert code == -signal.SIGINT and "soak: fuzz" not in output and "deleted" not in output
 
 
 @pytest.mark.usefixtures("clone")

@@ -66,6 +66,8 @@ run_lane() { # LANE [SECONDS]: ends it after that time
   start_lane "$lane"
   rm -f "$mark"
   set +e # A failure ends its lane, not the others.
+  # Bash would go on after Ctrl-C if the lane's program handles it and exits.
+  trap 'trap - INT; kill -INT "$BASHPID"' INT
   (
     set -e
     local self=$BASHPID
@@ -74,6 +76,7 @@ run_lane() { # LANE [SECONDS]: ends it after that time
     "lane_$lane"
   )
   status=$?
+  trap - INT
   set -e
   [ "$status" -eq 0 ] || outcome=failed
   if [ -e "$mark" ]; then
