@@ -210,6 +210,13 @@ def test_the_soak_takes_the_stalest_lanes_that_fit_and_names_the_rest(dev, tmp_p
 
 
 @pytest.mark.usefixtures("clone")
+def test_a_record_from_the_future_does_not_keep_its_lane_last(dev, tmp_path):
+    remember(tmp_path, "gcc", "2999-01-01T00:00:00Z", 1)
+    remember(tmp_path, "musl", "2020-01-01T00:00:00Z", 1)
+    assert soak(dev, "LANES[soak]='musl gcc'; cmd_soak") == (0, "gcc musl", {})
+
+
+@pytest.mark.usefixtures("clone")
 def test_an_interrupted_soak_keeps_its_passes(dev, tmp_path):
     dev("lane_outside() { kill -9 $$; }; cmd_soak", stand_ins=FOUR_LANES)
     assert not (tmp_path / "tests/lanes/passed").exists()

@@ -24,6 +24,10 @@ PARTIAL_RUN = ("PYTEST_", "GTEST_", "GOLDEN_", "FIRN_SAMPLE", "FIRN_SEED", "FIRN
                "FIRN_ENDURANCE_", "FIRN_MISFORTUNE_", "FIRN_PARITY_", "FIRN_STREAM_", "FIRN_SUITE_", "FIRN_TWIN_")
 
 
+def now() -> str:
+    return datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
 @dataclasses.dataclass(frozen=True)
 class Record:
     outcome: str = "unknown"  # passed, failed, incomplete (it skipped tests), or stopped (out of time)
@@ -35,6 +39,10 @@ class Record:
     def proves(self, digest: str, minutes: int = 0) -> bool:
         return (self.outcome == "passed" and digest != "" and self.digest == digest
                 and self.minutes >= minutes)
+
+    def credible_end(self) -> str:
+        """A time from a clock that was ahead counts as the oldest. It would outrank every later run."""
+        return self.ended if self.ended <= now() else ""
 
 
 def read(path: pathlib.Path) -> Record:
@@ -53,12 +61,12 @@ def write(path: pathlib.Path, record: Record) -> None:
 def latest(lane: str, digest: str) -> Record:
     """Prefers a record of these inputs to a later one, which may be from another branch."""
     return max(read(LOCAL / lane), read(COMMITTED / lane),
-               key=lambda record: (record.digest == digest, record.ended))
+               key=lambda record: (record.digest == digest, record.credible_end()))
 
 
 def note(lane: str, outcome: str, digest: str, seconds: int, minutes: int) -> None:
     """`digest` is from the start of the lane."""
-    ended = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    ended = now()
     if outcome == "passed" and (inputs.digest_of(lane) != digest or
                                 any(name.startswith(PARTIAL_RUN) for name in os.environ)):
         return

@@ -27,7 +27,7 @@ class Lane:
 def due(lanes: list[Lane]) -> list[Lane]:
     """The stalest first. A failure counts as a run, so that it cannot keep the others waiting."""
     return sorted((lane for lane in lanes if not lane.last.proves(lane.digest, lane.minutes)),
-                  key=lambda lane: lane.last.ended)
+                  key=lambda lane: lane.last.credible_end())
 
 
 def next_lane(lanes: list[Lane], seconds_left: int) -> Lane | None:
