@@ -48,18 +48,19 @@ jobs:
           path: &kept |
             ~/.cache/ccache
             build/lanes/results
-          key: ${{ env.KIND }}-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: ${{ env.KIND }}-
+          key: soak-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: soak-
       - if: env.KIND == 'check'
         run: .ci/run
       - if: env.KIND == 'soak'
         run: ./dev soak 300
+      # Only the soak saves. A cache for each change would soon evict its results.
       - name: Keep the results, also of lanes that failed
-        if: ${{ !cancelled() && github.event_name != 'pull_request' }}
+        if: ${{ !cancelled() && env.KIND == 'soak' }}
         uses: actions/cache/save@v4
         with:
           path: *kept
-          key: ${{ env.KIND }}-${{ github.run_id }}-${{ github.run_attempt }}
+          key: soak-${{ github.run_id }}-${{ github.run_attempt }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -217,6 +217,14 @@ def test_a_record_from_the_future_does_not_keep_its_lane_last(dev, tmp_path):
 
 
 @pytest.mark.usefixtures("clone")
+def test_a_lane_that_has_used_up_a_soak_lets_the_others_run_and_fails_in_ci(dev, tmp_path):
+    records.write(tmp_path / "build/lanes/results/gcc", records.Record("stopped", seconds=3500))
+    assert soak(dev, "cmd_soak") == (0, "fuzz outside musl", {"gcc": "ran out of time; needs at least 73 min"})
+    code, output = dev("cmd_soak", ci="true", stand_ins=FOUR_LANES)
+    assert code == 1 and "more minutes: gcc" in output
+
+
+@pytest.mark.usefixtures("clone")
 def test_an_interrupted_soak_keeps_its_passes(dev, tmp_path):
     dev("lane_outside() { kill -9 $$; }; cmd_soak", stand_ins=FOUR_LANES)
     assert not (tmp_path / "tests/lanes/passed").exists()

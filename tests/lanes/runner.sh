@@ -150,7 +150,7 @@ run_release_check() { # It trusts only the committed records, so it runs what CI
 }
 
 run_soak() { # SECONDS: the lanes that are due and fit into that time
-  local end=$((SECONDS + $1)) lanes lane left
+  local end=$((SECONDS + $1)) lanes lane left too_long
   while
     mapfile -t lanes < <(lanes_not_run soak)
     lane=$(lane_tool soak_plan --next-within=$((end - SECONDS)) "$SOAK_MINUTES" "${lanes[@]}") ||
@@ -165,6 +165,10 @@ run_soak() { # SECONDS: the lanes that are due and fit into that time
   left=$(lane_tool soak_plan "$SOAK_MINUTES" "${lanes[@]}")
   [ -z "$left" ] || { say "left, the stalest first"; echo "$left"; }
   fail_unless_lanes_passed
+  # On a schedule, such a lane would never run, and every soak would pass.
+  too_long=$(lane_tool soak_plan --longer-than="$1" "$SOAK_MINUTES" "${lanes[@]}")
+  [ -z "$too_long" ] || [ "${CI:-}" != true ] ||
+    fail "these lanes need more than the whole soak; split them, or give it more minutes: $too_long"
   if [ -z "$left" ]; then say "all lanes have passed with these inputs"
   else say "no lane failed in this run, but $(wc -l <<<"$left") of ${#lanes[@]} are left: run ./dev soak again, or give it more minutes"; fi
 }

@@ -21,7 +21,9 @@ class Lane:
         """0 for a lane that has never run: it gets a try, and the deadline shows what it needs."""
         if self.last.outcome == "unknown":
             return 0
-        return self.last.seconds + 60 * (self.minutes - self.last.minutes)
+        # Without a margin, a lane that has used up one soak could use up every later one.
+        margin = self.last.seconds // 4 if self.last.outcome == "stopped" else 0
+        return self.last.seconds + margin + 60 * (self.minutes - self.last.minutes)
 
 
 def due(lanes: list[Lane]) -> list[Lane]:
@@ -41,7 +43,7 @@ def describe(lane: Lane) -> str:
         return "has no recorded run"
     minutes = max(1, math.ceil(lane.expected_seconds() / 60))
     if last.outcome == "stopped":
-        return f"ran out of time; needs more than {minutes - 1} min"
+        return f"ran out of time; needs at least {minutes} min"
     if last.outcome == "failed":
         return f"FAILED on {day}, after {math.ceil(last.seconds / 60)} min"
     if last.outcome == "incomplete":
@@ -54,13 +56,16 @@ def describe(lane: Lane) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--next-within", type=int, metavar="SECONDS")
+    parser.add_argument("--longer-than", type=int, metavar="SECONDS", help="only names those that are left")
     parser.add_argument("minutes", type=int, help="for each open-ended test")
     parser.add_argument("lanes", nargs="*")
     given = parser.parse_args()
     digests = {name: inputs.digest_of(name) for name in given.lanes}
     lanes = [Lane(name, digest, inputs.minutes_of(name, given.minutes), records.latest(name, digest))
              for name, digest in digests.items()]
-    if given.next_within is None:
+    if given.longer_than is not None:
+        print(*(lane.name for lane in due(lanes) if lane.expected_seconds() >= given.longer_than))
+    elif given.next_within is None:
         for lane in due(lanes):
             print(f"{lane.name:<12}{describe(lane)}")
     elif chosen := next_lane(lanes, given.next_within):
