@@ -17,6 +17,7 @@ import pytest
 from mixed_sample import LEASED, contents, sample_in, write_sample
 from pages import DOCS, Shell, sections
 from program import PROGRAM
+from waiting import until
 
 TOOLS = ("age", "curl", "etcdctl", "jq", "prometheus", "promtool", "strace", "systemd-analyze",
          "zstd")
@@ -447,9 +448,13 @@ def test_slow_disk_shows_under_the_documented_names(hosts: Hosts) -> None:
     hosts.start(1)
     hosts.run("strace -f -p $(< /var/lib/pid) -e trace=fdatasync"
               " -e inject=fdatasync:delay_exit=60000 &> strace.log &")
-    hosts.await_success("firn put user:2 Bob && firn stats | grep 'disk is slow'")
-    stats = hosts.follow(1, "slow-writes", "Ask the leader")
-    assert "currently slow: this node's disk is slow" in stats
+
+    def diagnosis() -> str | None:  # It follows the median of recent syncs, so it needs recent writes.
+        hosts.run("firn put user:2 Bob")
+        said = hosts.follow(1, "slow-writes", "Ask the leader")
+        return said if "currently slow: this node's disk is slow" in said else None
+
+    stats = until(diagnosis, "the diagnosis of a slow disk")
     page = hosts.run("curl -fsS db1:7301/page/node_panels.js")  # The live page's labels.
     metrics = hosts.run("curl -fsS db1:7301/metrics")
     for _, in_stats, on_page, metric in table_of("server/slow-writes", "Signals"):
