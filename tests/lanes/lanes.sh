@@ -75,9 +75,9 @@ lane_threads() {
   run_ctest tsan -L '^concurrent$' --timeout 1800
 }
 
-lane_defects() { python3 tests/defects/run.py; }
+lane_defects() { python3 tests/defects/run.py | tee -a "$LANE_LOG"; }
 
-lane_fuzz() { cmd_fuzz $((SOAK_MINUTES * 12)); }
+lane_fuzz() { cmd_fuzz $((SOAK_MINUTES * 12)) 2>&1 | tee -a "$LANE_LOG"; }
 
 lane_timed() {
   build_targets dev all

@@ -57,6 +57,9 @@ print_times() { # check|soak [LANE SECONDS]...
 provide_lane_tools() { provide_program python3 python3; provide_program git git; }
 lane_tool() { python3 -BS "tests/lanes/$1.py" "${@:2}"; } # NAME ARGUMENT...
 
+# The line that CTest, the search for planted defects or a fuzz target leaves in a log when it fails.
+readonly FAILED_TEST='^Test Failed[.]$|^[a-z0-9_/]+: FAILED: |^dev: .* found something'
+
 # What run_lane has to report, in the order of the runs.
 RAN=() TIMES=() LOGS=() FAILED=() INCOMPLETE=()
 
@@ -82,7 +85,7 @@ run_lane() { # LANE [SECONDS]: ends it after that time
   if [ -e "$mark" ]; then
     say "stopped the lane $lane, because the time is up"
     # It counts as failed only if one of its tests had failed by then.
-    grep -qs '^Test Failed[.]$' "build/lanes/$lane"/Testing/Temporary/LastTest.log* || outcome=stopped
+    grep -qsE "$FAILED_TEST" "$LANE_LOG" "build/lanes/$lane"/Testing/Temporary/LastTest.log* || outcome=stopped
   fi
   [ "$outcome" != failed ] || FAILED+=("$lane")
   if ! list_skips "$LANE_LOG" >/dev/null; then
