@@ -33,8 +33,8 @@ list_skips() { ! grep -q SKIP "$@" || python3 tests/skips/skips.py "$@"; }
 @pytest.fixture(name="dev")
 def _dev(tmp_path):
     """Runs shell commands with the functions of a copy of ./dev."""
-    for name in ("dev", ".ci/run", "cmake/compile.sh", "tests/skips/skips.py", "tests/lanes/lanes.sh",
-                 "tests/lanes/lint.sh", "tests/lanes/macos.sh", "tests/lanes/platforms.sh",
+    for name in ("dev", ".ci/run", "cmake/compile.sh", "cmake/compile_sanitized.sh", "tests/skips/skips.py",
+                 "tests/lanes/lanes.sh", "tests/lanes/lint.sh", "tests/lanes/macos.sh", "tests/lanes/platforms.sh",
                  "tests/lanes/programs.sh", "tests/lanes/runner.sh", "tests/lanes/inputs.py",
                  "tests/lanes/inputs.toml", "tests/lanes/records.py", "tests/lanes/soak_plan.py",
                  "tests/lanes/deadline.py", ".gitignore"):
@@ -272,6 +272,22 @@ def test_the_deadline_ends_a_lane_with_all_its_processes(dev, tmp_path, first_te
     assert not (tmp_path / "tests/lanes/passed/gcc").exists()
 
 
+@pytest.mark.usefixtures("clone")
+@pytest.mark.parametrize("lane, line, said", [
+    ("defects", "core/votes_twice: found by seed 3", "ran out of time"),
+    ("defects", "core/votes_twice: FAILED: no seed", "FAILED"),
+    ("fuzz", "dev: wal_fuzz found something: build/fuzz/wal_fuzz-*", "FAILED")])
+def test_a_finding_before_the_deadline_counts_in_lanes_without_ctest(dev, lane, line, said):
+    # The filler passes through tee, so the line is in the log when the time is up.
+    _, output = dev(f"""{HANGS}
+        source <(grep '^lane_{lane}()' tests/lanes/lanes.sh)
+        cmd_fuzz() {{ echo '{line}'; printf '%200000s\\n' ''; echo >build/started; read -r _ <build/never; }}
+        python3() {{ if [ "$1" = tests/defects/run.py ]; then cmd_fuzz; else command python3 "$@"; fi; }}
+        LANES[soak]={lane}
+        cmd_soak""", stand_ins=FOUR_LANES)
+    assert re.search(f"(?m)^{lane} +{said}", output)
+
+
 def test_every_lane_of_the_soak_has_inputs(dev):
     assert set(dev("echo ${LANES[soak]}")[1].split()) <= set(inputs.RULES["ignored_groups"])
 
@@ -352,6 +368,22 @@ def test_a_precompiled_header_follows_each_edit_of_its_source(dev, tmp_path):
             assert dev("CCACHE_DIR=$PWD/cache cmake/compile.sh g++ -x c++-header -include all.h "
                        "-o all.h.gch -c empty.cc")[0] == 0
             assert name.encode() in (tmp_path / "all.h.gch").read_bytes()
+
+
+def test_clones_share_sanitized_objects_unless_their_precompiled_headers_differ(dev, tmp_path):
+    for clone, value, hits in (("first", 3, 0), ("second", 3, 1), ("third", 4, 1)):
+        root = tmp_path / clone
+        shutil.copytree(tmp_path / "cmake", root / "cmake")
+        shutil.copy(ROOT / "CMakePresets.json", root)
+        (root / "value.h").write_text(f"#define VALUE {value}\n")
+        (root / "main.cc").write_text("int main() { return VALUE; }\n")
+        (root / "CMakeLists.txt").write_text(
+            "project(p CXX)\nadd_executable(app main.cc)\ntarget_include_directories(app PRIVATE .)\n"
+            "target_precompile_headers(app PRIVATE <value.h>)\n")
+        code, output = dev(f"""export CCACHE_DIR=$PWD/cache; cd {clone}; CCACHE_BASEDIR=$PWD
+            compile tsan app; ccache --print-stats; build/tsan/app""")
+        assert code == value, output
+        assert sum(map(int, re.findall(r"(?m)^(?:direct|preprocessed)_cache_hit\t(\d+)", output))) == hits
 
 
 @pytest.mark.parametrize("command", ["mv", "cp -a"])
