@@ -5,6 +5,8 @@ import datetime
 import json
 import os
 import re
+import select
+import socket
 import subprocess
 import urllib.request
 
@@ -179,6 +181,15 @@ def test_the_wrong_port_is_explained(node):
     assert "serves etcd's API" in said and "--etcd" in said
     said = Store("--etcd-endpoint", node.addresses["client"]).run("get", "k", exit_code=2).stderr
     assert "--etcd-listen" in said
+
+
+def test_a_failure_at_an_etcd_endpoint_asks_no_other_node(node):
+    with socket.create_server(("127.0.0.1", 0)) as bystander, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        for address, exit_code in ((node.addresses["client"], 2), (f"127.0.0.1:{closed.getsockname()[1]}", 3)):
+            run("get", "k", "--etcd-endpoint", address, exit_code=exit_code,
+                FIRN_ENDPOINTS=f"127.0.0.1:{bystander.getsockname()[1]}")
+            assert not select.select([bystander], [], [], 0)[0]
 
 
 def test_an_advertised_address_of_another_cluster_is_not_used(node):

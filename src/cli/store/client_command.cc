@@ -81,6 +81,9 @@ Outage ExplainOutage(const ClientContext& context, const client::Failure& failur
   if (failure.cause == rpc::Cause::kNoSpace) {
     return Outage::kNodesRun;
   }
+  if (context.names_only_etcd) {
+    return Outage::kUnexplained;
+  }
   const client::Reply<v1::GetStatusResponse> status = context.client->Call(
       v1::GetStatusRequest(), {.timeout = kLeaderTimeout, .endpoint = context.options.endpoint});
   if (!status) {
@@ -119,7 +122,7 @@ std::string UnknownWriteIdsOf(client::Client& client, const client::Failure& fai
 
 // A node of an earlier release lacks some methods too, but never GetStatus.
 bool IsEtcdPort(const ClientContext& context, const client::Failure& failure) {
-  if (failure.cause != rpc::Cause::kUnknownMethod) {
+  if (failure.cause != rpc::Cause::kUnknownMethod || context.names_only_etcd) {
     return false;
   }
   const auto status = context.client->Call(v1::GetStatusRequest(), context.options);
@@ -403,6 +406,8 @@ void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) con
                        : flags_.is_base64  ? Notation::kBase64
                        : flags_.is_escaped ? Notation::kEscaped
                                            : Notation::kLiteral;
+    context.names_only_etcd = Declares("--etcd-endpoint") && Has("--etcd-endpoint") &&
+                              !Has("--endpoints") && !Has("--node");
     const int exit_code = context.Report(ConnectAndRun(action, context));
     if (std::fflush(context.streams.out) != 0 || std::ferror(context.streams.out) != 0) {
       context.Warn("cannot write to standard output");

@@ -77,6 +77,9 @@ struct ClientContext {
   Notation notation = Notation::kLiteral;
   bool is_json = false;
   std::string url_keyspace{};  // Commands about the whole cluster ignore it.
+  // The user has named only an address of etcd's API. `client` may then lead to an unrelated node,
+  // which must neither explain a failure nor receive the token.
+  bool names_only_etcd = false;
 };
 
 // The program that client commands are added to. `environment` must outlive parsing.
