@@ -12,10 +12,11 @@ set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable ${FIRN_DB_PA
 
 # FIRN_OPTIMIZE_BY_PART: the program of ./dev run is soon built, and nearly as fast as the release.
 # Small parts in which a request or a load spends its time are optimised fully. Those that start the
-# server, run a command or wait for a bucket get the quickest level. The rest gets -O1.
+# server, run a command, or wait for a bucket or a node get the quickest level. The rest gets -O1.
 set(FIRN_REQUEST_PARTS memtable net rpc etcd usage service transfer)
 set(FIRN_COLD_PARTS db_directory db_repair ${FIRN_ARCHIVE_PARTS} stores s3 encryption tls replica_node
-  replica_snapshot member_archive backup client membership cluster_member takeover cluster server_config
+  replica_snapshot member_archive backup client client_database db_remote db_async
+  membership cluster_member takeover cluster server_config
   replica_restore page status server cli_common archive_commands cli_etcd import cli_store undo commands)
 # GCC compiles a quarter faster than at -O0, where it emits every small function of the library.
 set(FIRN_QUICKEST_LEVEL -Og)

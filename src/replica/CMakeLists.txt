@@ -10,12 +10,10 @@ firn_part(replica
   USES backup replica_snapshot replica_node replica_state member_archive archive_writer db db_read replica_log
     replica_types wal etcd env raft base)
 if(FIRN_TESTS)
-  firn_test(replicated_database_test SOURCES cluster_clock_test.cc state/database_writer_test.cc
-    LINKS firn_replica firn_stores_testing)
-  firn_test(wide_commit_test SOURCES wide_commit_test.cc
+  firn_test(replicated_database_test
+    SOURCES wide_commit_test.cc state/etcd_size_meter_test.cc cluster_clock_test.cc
+      state/database_writer_test.cc
     LINKS firn_replica firn_backup firn_stores_testing)
-  firn_test(etcd_size_test SOURCES state/etcd_size_meter_test.cc
-    LINKS firn_replica firn_stores_testing)
   firn_test(replica_test SHARDS 3
     SOURCES bad_link_test.cc batch_pacer_test.cc blank_voter_test.cc
       archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc
@@ -36,7 +34,8 @@ if(FIRN_TESTS)
       hold_queue_test.cc request_inbox_test.cc turn_arbiter_test.cc leader_lease_test.cc
     LINKS firn_replica firn_backup firn_stores_testing
     FULL SlowMembers.ALeaderHolds* SlowMembers.OneSnapshot*
-      ColdRowGateTest.RecoversFromTooMany*
+      ColdRowGateTest.RecoversFromTooMany* Loan.NoBorrowedTable* Loan.TheRemoval*
+      Loan.AMemberThatWasAway* Loan.ASecondVoter* Loan.ALeaderThatBorrows*
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.* RequestInbox.* TurnArbiterThreads.*)
 endif()
