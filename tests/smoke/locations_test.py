@@ -33,7 +33,7 @@ MISTYPED = (f"firn://127.0.0.1:1&token={SECRET}", f"firn:/ann:{SECRET}@127.0.0.1
 # What a command needs besides the arguments that its help calls required.
 NEEDED = {"cas": "1 --if-absent", "del": "k", "put": "1", "keyspace drop": "--yes",
           "undo": "--revision 1", "role grant": "--key k", "role revoke": "--key k",
-          "add-member": "--id 2", "watch": "--etcd", "du": "k"}
+          "add-member": "--id 2", "watch": "--etcd", "du": "k", "snapshot end": "--older-than 1"}
 VALUES = {"ID": "0123456789abcdef-65536-1", "TYPE": "read", "ACCESS": "read", "--peer": "127.0.0.1:1", "--client": "127.0.0.1:2",
           "--directory": "0123456789abcdef"}
 INPUTS = {"batch": "put k v\n", "load": '{"key":"k","value":"v"}\n', "shell": "get k\n"}

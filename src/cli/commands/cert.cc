@@ -75,7 +75,8 @@ Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nod
   }
   std::string names;
   for (const auto& [name, pair] : issued) {
-    FIRN_TRY(SaveNewPair(CertificatePaths::Of(JoinPath(directory, name)), pair));
+    FIRN_TRY_ASSIGN(const CertificatePaths paths, CertificatePaths::Of(JoinPath(directory, name)));
+    FIRN_TRY(SaveNewPair(paths, pair));
     names += (names.empty() ? "" : ", ") + name;
   }
   return names;
@@ -152,7 +153,7 @@ Anyone who has the CA's key can create members and administrators. No node needs
   const auto& file = ca.Option<std::string>("FILE", "Certificate to create", "ca.pem");
   const auto& days = DaysOption(ca, "Lifetime", kAuthorityLifetime);
   ca.Run([&]() -> Result<int> {
-    const CertificatePaths paths = CertificatePaths::Of(file);
+    FIRN_TRY_ASSIGN(const CertificatePaths paths, CertificatePaths::Of(file));
     // While one CA replaces another, both are trusted, and some verifiers confuse namesakes.
     const std::string name = "Firn CA " + text::HexNumber(EntropySeed() & 0xffffffff, 8);
     FIRN_TRY_ASSIGN(const net::PemPair pair,
@@ -167,7 +168,7 @@ void RunIssuer(const Command& command, const std::string& file, AuthorityFiles::
   const auto& ca = CaOption(command);
   const auto& days = DaysOption(command, "Lifetime", kCertificateLifetime);
   command.Run([&, issue = std::move(issue)]() -> Result<int> {
-    const CertificatePaths paths = CertificatePaths::Of(file);
+    FIRN_TRY_ASSIGN(const CertificatePaths paths, CertificatePaths::Of(file));
     FIRN_TRY_ASSIGN(const AuthorityFiles authority, AuthorityFiles::Load(ca));
     FIRN_TRY(authority.Issue(paths, std::chrono::days(days), issue));
     return PrintCertificates(paths.certificate);
@@ -196,11 +197,13 @@ void AddClientCertificateCommand(const Command& cert) {
 
 The file's name without its extension is the user's name. The certificate cannot act as a node.)");
   const auto& file = client.Required("FILE", "Certificate to create: USER.pem");
-  RunIssuer(client, file, [&file](const net::PemPair& authority, net::Validity validity) {
-    const std::string key_name = std::filesystem::path(CertificatePaths::Of(file).key).filename();
-    return net::IssueClientCertificate(authority, key_name.substr(0, key_name.rfind('.')),
-                                       validity);
-  });
+  RunIssuer(client, file,
+            [&file](const net::PemPair& authority, net::Validity validity) -> Result<net::PemPair> {
+              FIRN_TRY_ASSIGN(const CertificatePaths paths, CertificatePaths::Of(file));
+              const std::string key_name = std::filesystem::path(paths.key).filename();
+              return net::IssueClientCertificate(authority, key_name.substr(0, key_name.rfind('.')),
+                                                 validity);
+            });
 }
 
 void AddRenewCommand(const Command& cert) {
@@ -222,9 +225,12 @@ Never renew a revoked certificate without --new-key: the renewed one is not revo
       {});
   const bool& has_new_key = renew.Flag("--new-key", "Also replace each key with a new one");
   renew.Run([&]() -> Result<int> {
-    FIRN_TRY_ASSIGN(AuthorityFiles authority, AuthorityFiles::Load(ca));
+    std::vector<CertificatePaths> all;
     for (const std::string& file : files) {
-      const CertificatePaths paths = CertificatePaths::Of(file);
+      FIRN_TRY_ASSIGN(all.emplace_back(), CertificatePaths::Of(file));
+    }
+    FIRN_TRY_ASSIGN(AuthorityFiles authority, AuthorityFiles::Load(ca));
+    for (const CertificatePaths& paths : all) {
       const bool had_key = PathExists(paths.key);
       FIRN_TRY(authority.Renew(paths,
                                days == 0 ? std::nullopt : std::optional(std::chrono::days(days)),
@@ -248,8 +254,8 @@ void AddShowCertificateCommand(const Command& cert) {
   const auto& files = show.Required<std::vector<std::string>>("FILE", "Certificates in PEM");
   show.Run([&]() -> Result<int> {
     for (const std::string& file : files) {
-      const std::string path = PathExists(file) ? file : CertificatePaths::Of(file).certificate;
-      FIRN_TRY(PrintCertificates(path));
+      FIRN_TRY_ASSIGN(const CertificatePaths paths, CertificatePaths::Of(file));
+      FIRN_TRY(PrintCertificates(PathExists(file) ? file : paths.certificate));
     }
     return kOk;
   });

@@ -12,7 +12,9 @@
 #include "base/clock.h"
 #include "base/printable.h"
 #include "base/text/timestamp.h"
+#include "base/text/url_secrets.h"
 #include "cli/common/command_output.h"
+#include "cli/common/path_kind.h"
 #include "env/posix_file_system.h"
 #include "net/tls/certificate_summary.h"
 
@@ -97,13 +99,14 @@ bool PathExists(const std::string& path) {
   return ::stat(path.c_str(), &status) == 0;
 }
 
-CertificatePaths CertificatePaths::Of(const std::string& name) {
+Result<CertificatePaths> CertificatePaths::Of(const std::string& name) {
+  FIRN_TRY(RejectCluster(name));
   for (const std::string_view extension : {".pem", ".crt"}) {
     if (name.ends_with(extension)) {
-      return {name, name.substr(0, name.size() - extension.size()) + ".key"};
+      return CertificatePaths{name, name.substr(0, name.size() - extension.size()) + ".key"};
     }
   }
-  return {name + ".pem", name + ".key"};
+  return CertificatePaths{name + ".pem", name + ".key"};
 }
 
 Result<std::string> DescribeCertificates(const std::string& path) {
@@ -120,7 +123,7 @@ Result<std::string> DescribeCertificates(const std::string& path) {
     }
     lines += "\n";
   }
-  return lines;
+  return text::HideUrlSecrets(lines);  // A mistyped URL can pass for a file's name.
 }
 
 Result<void> SaveNewPair(const CertificatePaths& paths, const net::PemPair& pair) {
@@ -137,7 +140,7 @@ Result<void> SaveNewPair(const CertificatePaths& paths, const net::PemPair& pair
 
 Result<AuthorityFiles> AuthorityFiles::Load(const std::string& name) {
   AuthorityFiles files;
-  files.paths_ = CertificatePaths::Of(name);
+  FIRN_TRY_ASSIGN(files.paths_, CertificatePaths::Of(name));
   if (!PathExists(files.paths_.certificate)) {
     return Error{ErrorCode::kNotFound, "the CA " + files.paths_.certificate +
                                            ": name yours with --ca, or create one with "

@@ -20,8 +20,8 @@ inline constexpr std::chrono::days kAuthorityLifetime{3650};
 bool PathExists(const std::string& path);
 
 struct CertificatePaths {
-  // Adds ".pem" to a name that ends with neither extension.
-  static CertificatePaths Of(const std::string& name);
+  // Adds ".pem" to a name that ends with neither extension. Fails if the name is a URL.
+  static Result<CertificatePaths> Of(const std::string& name);
 
   std::string certificate;
   std::string key;
