@@ -251,13 +251,15 @@ class TestPages:
 
     def test_page_shows_the_archive_of_another_member(self) -> None:
         first, page = self.open_node(), self.browser
-        archiver = self.servers.enter_context(
-            self.launch("--join", first.addresses["client"], "--archive", str(self.folder / "archive")))
-        page.expect("#archives", r"^Node 2\tArchiving\t[\d.]+ s\t\d+ s ago")
+        join = ("--join", first.addresses["client"])
+        self.servers.enter_context(self.launch(*join))  # Without a quorum, the archive would miss no write.
+        archiver = self.servers.enter_context(self.launch(*join, "--archive", str(self.folder / "archive")))
+        page.expect("#members", r"2\tFollower[^]*3\tFollower")
+        page.expect("#archives", r"^Node 3\tArchiving\t[\d.]+ s\t\d+ s ago")
         page.expect("#archive-urls", "/archive$")
         archiver.kill()
         page.expect("#archives", "Not responding")
-        page.expect("#problems", r"Archiving has stopped.*\s+Start node 2")
+        page.expect("#problems", r"Archiving has stopped.*\s+Start node 3")
 
     def test_follower_shows_an_outage(self) -> None:
         (leader, second, third), page = self.start_cluster(), self.browser
