@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(firn VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "An ordered key-value store")
 
 # On macOS, and inside another project by FetchContent or add_subdirectory, Firn is the library alone.
@@ -19,9 +19,19 @@ option(FIRN_OPTIMIZE_HOT_PARTS "Optimise the engine in an otherwise unoptimised 
 option(FIRN_OPTIMIZE_BY_PART "Optimise each part of the program as much as requests gain from it" OFF)
 set(FIRN_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
 
-if(NOT CMAKE_CXX_STANDARD OR CMAKE_CXX_STANDARD LESS 20)
-  set(CMAKE_CXX_STANDARD 20)
+# Debian's packages must run with Debian's libstdc++, and its cross compiler is no newer either.
+if(NOT DEFINED FIRN_GCC_MIN)
+  set(FIRN_GCC_MIN 16)
 endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS FIRN_GCC_MIN)
+  message(FATAL_ERROR "Firn needs GCC ${FIRN_GCC_MIN} or later, but ${CMAKE_CXX_COMPILER} is "
+    "${CMAKE_CXX_COMPILER_VERSION}: name another compiler in CXX, and use a new build folder")
+endif()
+# The public headers stay valid C++20, for the programs that were written against earlier releases.
+if(NOT CMAKE_CXX_STANDARD OR CMAKE_CXX_STANDARD LESS 23)
+  set(CMAKE_CXX_STANDARD 23)
+endif()
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # Firn has none, and a scan would undo the unity build.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -51,6 +61,7 @@ endif()
 include(cmake/LinkTime.cmake)
 include(cmake/Levels.cmake)
 include(cmake/Targets.cmake)
+include(cmake/Python.cmake)
 
 if(FIRN_TESTS)
   include(cmake/Tests.cmake)

@@ -14,7 +14,6 @@ if(TARGET firn_cli)
   install(TARGETS firn_cli RUNTIME DESTINATION bin COMPONENT program)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/proto/firn DESTINATION share/firn/proto COMPONENT program)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION share/firn COMPONENT program)
-  find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
   find_program(FIRN_PYTHON python3 REQUIRED)
   # Generate man pages and completions from the installed program's help.
   install(CODE "set(prefix \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}\")

@@ -24,8 +24,8 @@
 enable_testing()
 find_package(GTest REQUIRED)
 include(GoogleTest)
-# Debian's Python has the packages that tests import; PATH may begin with another.
-find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
+find_program(FIRN_PYTHON python3 REQUIRED)
+cmake_path(GET FIRN_PYTHON PARENT_PATH FIRN_PYTHON_FOLDER)
 string(JOIN : FIRN_PYTHON_PATH ${PROJECT_SOURCE_DIR}/clients/python
   ${PROJECT_BINARY_DIR}/proto/python ${PROJECT_SOURCE_DIR}/tests/harness)
 set(FIRN_NODE_PACKAGE ${PROJECT_BINARY_DIR}/clients/node/package)
@@ -204,5 +204,6 @@ function(firn_python_test name label)
     PYTHONDONTWRITEBYTECODE=1 FIRN_PROGRAM=${PROJECT_BINARY_DIR}/bin/firn
     PYTHONPATH=${FIRN_PYTHON_PATH}
     ${TEST_ENVIRONMENT})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} COST 2)
+  set_tests_properties(${name} PROPERTIES LABELS ${label} COST 2
+    ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${FIRN_PYTHON_FOLDER})
 endfunction()

@@ -37,9 +37,8 @@ else()
 endif()
 
 # A build without tests has no Python module otherwise.
-find_path(PYBIND11_HEADERS pybind11/pybind11.h)
-find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-if(NOT TARGET firn_python AND PYBIND11_HEADERS AND FIRN_PYTHON)
+firn_find_pybind11()
+if(NOT TARGET firn_python AND pybind11_DIR)
   add_subdirectory(${PROJECT_SOURCE_DIR}/clients/python/extension python EXCLUDE_FROM_ALL)
 endif()
 if(TARGET firn_python)

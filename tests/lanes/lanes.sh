@@ -52,7 +52,7 @@ lane_tsan() {
 }
 
 lane_processes() {
-  cmd_setup age python3-yaml systemd zstd
+  cmd_setup age systemd zstd
   provide_conda_program minio minio-server
   provide_conda_program helm kubernetes-helm
   unpack_proxies
@@ -94,10 +94,9 @@ lane_endurance() {
 
 lane_outside() {
   # The last four build etcd's suites and earlier releases.
-  cmd_setup age chromium etcd-client postgresql python3-pip python3-yaml systemd zstd \
+  cmd_setup age chromium etcd-client postgresql systemd zstd \
     golang-go golang-etcd-server-dev libcpp-httplib-dev prometheus-cpp-dev
-  provide_program javac default-jdk-headless
-  provide_program mvn maven
+  require_programs javac mvn
   provide_patroni
   provide_conda_program minio minio-server
   provide_conda_program weed seaweedfs

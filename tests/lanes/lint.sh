@@ -24,13 +24,13 @@ format_sources() {
   local crate
   cmd_setup
   sources | xargs clang-format-19 -i
-  provide_rust linters
+  require_programs cargo go
   for crate in "${CRATES[@]}"; do (cd "$crate" && cargo fmt); done
-  (use_recent_go && files '*.go' | xargs gofmt -w)
+  files '*.go' | xargs gofmt -w
 }
 
 lint_rust() ( # without the bundled codecs and the benchmark's rivals, which are slow to compile
-  provide_rust linters
+  require_programs cargo
   export CARGO_TARGET_DIR=$PWD/build/rust/lint DOCS_RS=1 # With DOCS_RS, build.rs builds no library.
   for crate in "${CRATES[@]}"; do
     (cd "$crate" && cargo fmt --check &&
@@ -54,7 +54,7 @@ check_go_stubs() { # generates them in a copy, and ignores the version of protoc
 }
 
 lint_go() (
-  use_recent_go
+  require_programs go
   unformatted=$(files '*.go' | xargs gofmt -l)
   [ -z "$unformatted" ] || fail "run ./dev fmt, which formats: $unformatted"
   programs=$PWD/build/go/bin
@@ -68,7 +68,7 @@ lint_go() (
 )
 
 lint_workflows() (
-  use_recent_go
+  require_programs go
   GOBIN=$PWD/build/go/bin go install "$ACTIONLINT"
   build/go/bin/actionlint
 )

@@ -2,12 +2,41 @@
 # shellcheck shell=bash
 # Part of ./dev: gets the programs that tests need besides the packages of ./dev setup.
 
-readonly GO_VERSION=1.26.8
-readonly RUST_PROGRAMS=(cargo rustc rustdoc)
-readonly RUST_LINTERS=(cargo-clippy clippy-driver cargo-fmt rustfmt)
+# The toolchains come from PATH, because Debian's are too old. Each has its name and oldest version.
+declare -A TOOLCHAINS=(
+  [g++]='GCC 16' [cmake]='CMake 4.4' [python3]='Python 3.15' [go]='Go 1.27' [cargo]='Rust 1.100'
+  [node]='Node.js 26' [javac]='Java 25' [mvn]='Maven 3.10'
+)
 
-export PATH=$PATH:$PWD/build/etcd/usr/bin:$PWD/build/go/root/bin:$PWD/build/proxies/usr/sbin
+export PATH=$PWD/build/python/bin:$PATH:$PWD/build/etcd/usr/bin:$PWD/build/proxies/usr/sbin
 export PATH=$PATH:$PWD/build/minio/bin:$PWD/build/weed/bin:$PWD/build/helm/bin
+
+require_programs() { # of TOOLCHAINS: fails unless the first of each name on PATH is recent enough
+  local program needed path said
+  for program; do
+    needed=${TOOLCHAINS[$program]}
+    path=$(command -v "$program") || fail "this command needs $needed or later: install it, and put $program on PATH"
+    said=$("$program" --version 2>/dev/null || "$program" version 2>&1) || fail "$path does not run: $said"
+    [[ $said =~ [0-9]+([.][0-9]+)+ ]] || fail "$path does not say its version: $said"
+    printf '%s\n' "${needed#* }" "${BASH_REMATCH[0]}" | sort -CV ||
+      fail "this command needs $needed or later, but $path is ${BASH_REMATCH[0]}: put a newer one first on PATH"
+  done
+}
+
+provide_python() { # GROUP: installs that dependency group of pyproject.toml in build/python
+  local done=build/python/$1.installed
+  [ "$done" -nt pyproject.toml ] && grep -qsxF "$PWD" "$done" && [ -x build/python/bin/python3 ] && return
+  say "installing Python's packages"
+  # An environment works only in its own place, and only while its interpreter exists.
+  [ -x build/python/bin/python3 ] && grep -qsxF "$PWD" build/python/*.installed || rm -rf build/python
+  hash -r
+  require_programs python3
+  [ -d build/python ] || python3 -m venv build/python
+  hash -r
+  # The drop-in for LevelDB needs a plyvel that links the system's library.
+  python3 -m pip install --quiet --no-binary plyvel --group "$1"
+  echo "$PWD" >"$done"
+}
 
 provide_program() { # PROGRAM PACKAGE...: installs the packages unless PATH has the program
   command -v "$1" >/dev/null || install_packages "${@:2}"
@@ -24,75 +53,6 @@ unpack_proxies() {
   install_packages liblua5.3-0 libopentracing-c-wrapper0 libpcre2-8-0
   command -v haproxy >/dev/null && command -v nginx >/dev/null && return 0
   unpack_packages build/proxies haproxy nginx
-}
-
-find_recent_go() { # prints its path, from anywhere on PATH, where the tests look too
-  local go version
-  while read -r go; do
-    version=$(GOTOOLCHAIN=local "$go" env GOVERSION)
-    printf '%s\n' "go${GO_VERSION%.*}" "$version" | sort -CV && echo "$go" && return
-  done < <(which -a go)
-  return 1
-}
-
-# etcd needs a later Go than Debian's. Any Go can download one, as a module.
-provide_go() {
-  find_recent_go >/dev/null && return
-  provide_program go golang-go
-  say "downloading Go $GO_VERSION"
-  local module
-  module=golang.org/toolchain@v0.0.1-go$GO_VERSION.linux-$(go env GOARCH)
-  if ! GOMODCACHE=$PWD/build/go/modules GOFLAGS=-modcacherw go mod download "$module"; then
-    skip "cannot download Go $GO_VERSION"
-    return
-  fi
-  rm -rf build/go/root
-  mv "build/go/modules/$module" build/go/root
-  rm -rf build/go/modules
-  # A module can hold neither executable files nor other modules.
-  chmod -R +x build/go/root/bin build/go/root/pkg/tool
-  find build/go/root -name _go.mod -exec sh -c 'cp "$1" "${1%_go.mod}go.mod"' - {} \;
-}
-
-use_recent_go() { # puts it first on PATH, with its gofmt
-  local go
-  LANE_LOG=/dev/null provide_go
-  go=$(find_recent_go) || fail "this command needs Go $GO_VERSION on PATH"
-  PATH=$("$go" env GOROOT)/bin:$PATH
-}
-
-is_recent_rust() { # FOLDER PROGRAM...: whether they all run, and can build the crate
-  local program oldest version
-  for program in "${@:2}"; do
-    "$1/$program" --version &>/dev/null || return 1
-  done
-  oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' clients/rust/Cargo.toml)
-  read -r _ version _ < <("$1/rustc" --version)
-  printf '%s\n' "$oldest" "$version" | sort -CV
-}
-
-use_recent_rust() { # PROGRAM...: from anywhere on PATH, where Debian's older package cargo may come first
-  local cargo program links=$PWD/build/rust/bin
-  while read -r cargo; do
-    is_recent_rust "${cargo%/*}" "$@" || continue
-    [ "$cargo" != "$(command -v cargo)" ] || return 0
-    mkdir -p "$links"
-    for program; do ln -sf "${cargo%/*}/$program" "$links"; done
-    PATH=$links:$PATH
-    return 0
-  done < <(which -a cargo)
-  return 1
-}
-
-provide_rust() { # [linters]
-  local programs=("${RUST_PROGRAMS[@]}") packages=(cargo-web)
-  if [ "${1:-}" = linters ]; then
-    programs+=("${RUST_LINTERS[@]}")
-    packages+=(rust-web-clippy rustfmt-web)
-  fi
-  use_recent_rust "${programs[@]}" && return
-  install_packages "${packages[@]}"
-  use_recent_rust "${programs[@]}" || fail "Debian's cargo-web is too old for clients/rust: upgrade it, or use rustup"
 }
 
 # Runs apt-get in a new folder, with lists of its own, to leave the host's alone.
@@ -134,23 +94,23 @@ provide_conda_program() { # PROGRAM PACKAGE
 }
 
 provide_node_modules() { # the headers for the Node.js module, and its test runner
-  provide_program npm npm
+  require_programs node
   [ clients/node/node_modules -nt clients/node/package.json ] && return
   (cd clients/node && npm install --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error)
   touch clients/node/node_modules
 }
 
 provide_test_programs() { # all that the quick tests need
+  require_programs g++ cmake python3 node cargo
   install_packages "${TEST_PACKAGES[@]}"
+  provide_python test
   provide_llhttp
   unpack_etcd
   provide_node_modules
-  provide_rust
 }
 
 provide_lane_programs() { # what most lanes need besides
+  require_programs go
   cmd_setup
-  provide_rust linters
   provide_test_programs
-  provide_go
 }

@@ -54,7 +54,7 @@ print_times() { # check|soak [LANE SECONDS]...
     "move slow tests that rarely find bugs to the soak" >&2
 }
 
-provide_lane_tools() { provide_program python3 python3; provide_program git git; }
+provide_lane_tools() { require_programs python3; provide_program git git; }
 lane_tool() { python3 -BS "tests/lanes/$1.py" "${@:2}"; } # NAME ARGUMENT...
 
 # The line that CTest, the search for planted defects or a fuzz target leaves in a log when it fails.

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # `firn bench cluster` execs firn-bench-cluster, which runs command.py from the source tree.
 find_package(nlohmann_json REQUIRED)
-find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 configure_file(firn-bench-cluster.in ${PROJECT_BINARY_DIR}/bin/firn-bench-cluster @ONLY)
 
 add_executable(firn_bench_cluster_program main.cc)

@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 # firn._engine, the embedded engine for Python. A package build (pyproject.toml) targets the
-# invoking interpreter; other builds use Debian's.
+# invoking interpreter; other builds use that of the tests.
 if(SKBUILD)
-  set(PYBIND11_FINDPYTHON ON)
   set(folder ${CMAKE_CURRENT_BINARY_DIR})
 else()
-  set(PYTHON_EXECUTABLE ${FIRN_PYTHON})
+  set(Python_EXECUTABLE ${FIRN_PYTHON})
+  firn_find_pybind11()
   set(folder ${PROJECT_BINARY_DIR}/proto/python/firn)
   set(extras NO_EXTRAS)  # Neither link-time optimisation nor stripping.
 endif()
-find_package(pybind11 REQUIRED)
+find_package(Python 3.15 REQUIRED COMPONENTS Interpreter Development.Module)
+find_package(pybind11 3.1 CONFIG REQUIRED)
 pybind11_add_module(firn_python ${extras}
   archive.cc async_database.cc async_loop.cc async_source.cc async_transactions.cc
   change_stream.cc changes.cc database.cc failure.cc following.cc module.cc open_request.cc options.cc
