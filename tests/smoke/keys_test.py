@@ -12,7 +12,7 @@ import urllib.request
 
 import pytest
 
-from program import PROGRAM, run
+from program import PROGRAM, run, try_run
 from servers import ETCD, Etcd, Firn
 from waiting import SECONDS_MAX, until
 
@@ -186,10 +186,13 @@ def test_the_wrong_port_is_explained(node):
 def test_a_failure_at_an_etcd_endpoint_asks_no_other_node(node):
     with socket.create_server(("127.0.0.1", 0)) as bystander, socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        for address, exit_code in ((node.addresses["client"], 2), (f"127.0.0.1:{closed.getsockname()[1]}", 3)):
-            run("get", "k", "--etcd-endpoint", address, exit_code=exit_code,
-                FIRN_ENDPOINTS=f"127.0.0.1:{bystander.getsockname()[1]}")
-            assert not select.select([bystander], [], [], 0)[0]
+        nowhere = f"127.0.0.1:{closed.getsockname()[1]}"
+        other = {"FIRN_ENDPOINTS": f"firn://127.0.0.1:{bystander.getsockname()[1]}?open_timeout=2s"}
+        run("get", "k", "--etcd-endpoint", node.addresses["client"], exit_code=2, **other)
+        said = run("get", "k", "--etcd-endpoint", nowhere, exit_code=3, **other).stderr
+        assert "check --etcd-endpoint" in said
+        assert try_run("etcd", "token", "--user", "ann:pw", "--endpoint", node.addresses["client"], **other).returncode
+        assert not select.select([bystander], [], [], 0)[0]
 
 
 def test_an_advertised_address_of_another_cluster_is_not_used(node):

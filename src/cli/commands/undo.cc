@@ -387,6 +387,8 @@ void AddUndoCommand(const ClientRoot& root) {
   command.argument("--archive").Help("URL of the archive [as the nodes or the directory name it]");
   const auto& etcd =
       command.Option("--etcd-endpoint", "Address of the etcd API [as the nodes report it]");
+  command.LetEtcdEndpointSuffice(
+      [&api, command] { return api == "etcd" && command.Has("--archive"); });
   command.AllowWithoutData("--archive");
   command.AllowWithoutData(KeyFlag::kName);
   for (const char* flag : {"--api", "--etcd-endpoint", "--etcd-revision", "--expired", "--from"}) {

@@ -562,10 +562,6 @@ std::string Command::HelpText() const {
   return app_->get_formatter()->make_help(app_, app_->get_name(), CLI::AppFormatMode::Normal);
 }
 
-bool Command::Declares(const std::string& name) const {
-  return app_->get_option_no_throw(name) != nullptr;
-}
-
 bool Command::Has(const std::string& name) const { return app_->count(name) > 0; }
 
 void Command::Run(std::function<Result<int>()> action) const {

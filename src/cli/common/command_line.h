@@ -147,7 +147,6 @@ class Command {
   // Sets the action, which returns the exit code. An Error is reported by Fail.
   void Run(std::function<Result<int>()> action) const;
 
-  bool Declares(const std::string& name) const;
   // Whether the argument was given, possibly with an empty value.
   bool Has(const std::string& name) const;
   const std::string& name() const { return name_; }  // Such as "etcd import".

@@ -70,6 +70,7 @@ enum class Outage : std::uint8_t {
   kUnexplained,  // No node answers, or it is the wrong one.
   kNotAMember,   // The node waits for its cluster.
   kNoLeader,     // Nodes hold a call until it times out, so its error does not show this cause.
+  kEtcdAddress,  // The user has named only an address of etcd's API, so no node is asked.
   kNodesRun,     // The endpoints are right, and the cluster has a problem.
 };
 
@@ -82,7 +83,7 @@ Outage ExplainOutage(const ClientContext& context, const client::Failure& failur
     return Outage::kNodesRun;
   }
   if (context.names_only_etcd) {
-    return Outage::kUnexplained;
+    return Outage::kEtcdAddress;
   }
   const client::Reply<v1::GetStatusResponse> status = context.client->Call(
       v1::GetStatusRequest(), {.timeout = kLeaderTimeout, .endpoint = context.options.endpoint});
@@ -100,6 +101,8 @@ const char* AdviceInOutage(Outage outage, const char* otherwise) {
   switch (outage) {
     case Outage::kNotAMember:
       return "this node runs, but is not a member yet; retry once it has joined its cluster";
+    case Outage::kEtcdAddress:
+      return "not applied; check --etcd-endpoint and that the nodes are running";
     case Outage::kNodesRun:
       return "not applied; 'firn status' lists the cluster's problems, and what to do";
     case Outage::kUnexplained:
@@ -334,7 +337,8 @@ Result<void> ConnectionFlags::Connect(const ClientEnvironment& environment,
   options.read_routes = client::RoutesReaderOf(
       {.endpoints = url.endpoints, .has_tls = options.tls.is_on, .is_unix = url.is_unix});
   FIRN_TRY_ASSIGN(context.client, environment.connect(options));
-  if (url.open_timeout.count() > 0) {  // If no node answers, the command's own call reports that.
+  if (url.open_timeout.count() > 0 && !context.names_only_etcd) {
+    // If no node answers, the command's own call reports that.
     std::ignore =
         context.client->Call(v1::GetStatusRequest(), {url.open_timeout, context.options.endpoint});
   }
@@ -346,6 +350,7 @@ struct ClientCommand::Flags {
   std::string examples;
   std::string* directory = nullptr;  // Null if the command has no --data.
   bool has_url_as_data = false;
+  std::function<bool()> etcd_endpoint_suffices = [] { return false; };
   bool is_json = false;
   bool is_escaped = false;
   bool is_hex = false;
@@ -379,6 +384,10 @@ void ClientCommand::UseDataAsLocation(std::string& directory) const {
   flags_.directory = &directory;
 }
 
+void ClientCommand::LetEtcdEndpointSuffice(std::function<bool()> condition) const {
+  flags_.etcd_endpoint_suffices = std::move(condition);
+}
+
 bool ClientCommand::has_url_as_data() const { return flags_.has_url_as_data; }
 
 Outcome ClientCommand::ConnectAndRun(const std::function<Outcome(const ClientContext&)>& action,
@@ -406,7 +415,7 @@ void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) con
                        : flags_.is_base64  ? Notation::kBase64
                        : flags_.is_escaped ? Notation::kEscaped
                                            : Notation::kLiteral;
-    context.names_only_etcd = Declares("--etcd-endpoint") && Has("--etcd-endpoint") &&
+    context.names_only_etcd = flags_.etcd_endpoint_suffices() && Has("--etcd-endpoint") &&
                               !Has("--endpoints") && !Has("--node");
     const int exit_code = context.Report(ConnectAndRun(action, context));
     if (std::fflush(context.streams.out) != 0 || std::ferror(context.streams.out) != 0) {

@@ -133,6 +133,10 @@ class ClientCommand : public Command {
   void UseDataAsLocation(std::string& directory) const;
   bool has_url_as_data() const;  // For the command's action.
 
+  // For a command that has --etcd-endpoint. With that flag, it needs no other address while
+  // `condition` holds.
+  void LetEtcdEndpointSuffice(std::function<bool()> condition = [] { return true; }) const;
+
  private:
   struct Flags;
 

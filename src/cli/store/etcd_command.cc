@@ -46,7 +46,9 @@ Result<std::unique_ptr<EtcdConnection>> LogInAs(EtcdConnection& etcd, const std:
 EtcdCommand::EtcdCommand(const ClientRoot& root, const std::string& name,
                          const std::string& summary, const std::string& examples)
     : ClientCommand(root, name, summary, examples),
-      endpoint_(Option("--etcd-endpoint", kEtcdEndpointHelp)) {}
+      endpoint_(Option("--etcd-endpoint", kEtcdEndpointHelp)) {
+  LetEtcdEndpointSuffice();
+}
 
 void EtcdCommand::RunConnected(
     std::function<Outcome(const ClientContext&, EtcdConnection&)> action) const {
@@ -73,6 +75,8 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
   command.Run([&, command, timeout, user_flag, action = std::move(action)]() -> Result<int> {
     KeepNewFilesPrivate();
     ClientContext context{.command = command.name(), .streams = {}};
+    context.names_only_etcd = command.Has("--endpoint") || command.Has("--etcd-endpoint") ||
+                              !ConnectionFlags::HasEndpoints(command);
     FIRN_TRY(connection.Connect({}, context));
     client::ClientOptions options = context.client_options;
     options.timeout = context.has_timeout() ? options.timeout : timeout;
@@ -82,10 +86,8 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
       context.Warn("--user is required, unless the URL has a user");
       return kUsage;
     }
-    const bool is_named = command.Has("--endpoint") || command.Has("--etcd-endpoint");
-    auto etcd = ConnectionFlags::HasEndpoints(command) && !is_named
-                    ? EtcdConnection::Discover(context, options)
-                    : EtcdConnection::Open(options, endpoint);
+    auto etcd = context.names_only_etcd ? EtcdConnection::Open(options, endpoint)
+                                        : EtcdConnection::Discover(context, options);
     if (!etcd) {
       return AsError(etcd.error());
     }

@@ -30,6 +30,7 @@ StoreCommand::StoreCommand(const ClientRoot& root, const std::string& name,
     OverrideUrlKeyspaceWith(flag);
   }
   argument("--keyspace").Excludes({"--etcd", "--etcd-endpoint"});
+  LetEtcdEndpointSuffice();
   ListOptionsLast();
 }
 
