@@ -143,7 +143,7 @@ def test_every_argument_hides_the_secret(verbs):
         check(*verb.words, *[WITH_PASSWORD] * 4)
         for entry in verb.arguments + [option for option in options if option.takes_value]:
             check(*words_for(verb, entry, WITH_PASSWORD))
-            if entry.name in ("FILE", "DIR", "URL") or (verb.words == ["get"] and entry.value == "TEXT"):
+            if entry.name in ("FILE", "DIR", "URL", "--directory") or (verb.words == ["get"] and entry.value == "TEXT"):
                 for url in MISTYPED:
                     check(*words_for(verb, entry, url))
     assert not shown, "\n".join(map(str, shown))

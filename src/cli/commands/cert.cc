@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "base/text/hex.h"
+#include "base/text/url_secrets.h"
 #include "cli/commands/certificate_files.h"
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
@@ -46,6 +47,7 @@ Result<net::PemPair> LoadOrCreateCa(const std::string& directory) {
 // Creates the missing NAME.pem and NAME.key files, and returns a list of their names.
 Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nodes,
                                  const std::vector<std::string>& hosts) {
+  FIRN_TRY(RejectCluster(directory));
   FIRN_TRY(RejectOtherProducts(directory));
   FIRN_TRY_ASSIGN(const net::PemPair authority, LoadOrCreateCa(directory));
   // Issue all certificates before writing any, because a partial set is useless.
@@ -109,7 +111,8 @@ Existing files are kept.)");
   dev.Run([&]() -> Result<int> {
     FIRN_TRY_ASSIGN(const std::string names, IssueMissing(directory, nodes, hosts));
     WarnIfCaExpiresFirst(directory);
-    const char* in = directory.c_str();
+    const std::string shown = text::HideUrlSecrets(directory);
+    const char* in = shown.c_str();
     std::printf(
         "%s: made %s, each .pem and .key\n\n"
         "Start a node (a certificate works with any node ID):\n"

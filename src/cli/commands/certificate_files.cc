@@ -115,15 +115,18 @@ Result<std::string> DescribeCertificates(const std::string& path) {
   constexpr std::size_t kHostBytesMax = 255;
   std::string lines;
   for (const net::CertificateSummary& each : summaries) {
-    lines += path + (each.expiry > MonotonicClock().UnixNow() ? ": expires " : ": expired ") +
-             text::Timestamp(each.expiry) + ", name \"" + Printable(each.name) + "\", issuer \"" +
-             Printable(each.issuer) + "\"" + (each.hosts.empty() ? "" : ", hosts");
+    // A mistyped URL can pass for the name of a file, and then of its user.
+    lines += text::HideUrlSecrets(path) +
+             (each.expiry > MonotonicClock().UnixNow() ? ": expires " : ": expired ") +
+             text::Timestamp(each.expiry) + ", name \"" +
+             text::HideUrlSecrets(Printable(each.name)) + "\", issuer \"" + Printable(each.issuer) +
+             "\"" + (each.hosts.empty() ? "" : ", hosts");
     for (const std::string& host : each.hosts) {
       lines += " " + Printable(host, kHostBytesMax);
     }
     lines += "\n";
   }
-  return text::HideUrlSecrets(lines);  // A mistyped URL can pass for a file's name.
+  return lines;
 }
 
 Result<void> SaveNewPair(const CertificatePaths& paths, const net::PemPair& pair) {
