@@ -4,7 +4,7 @@
 #
 # Compiles for the sanitizer builds, through ccache if it is installed. Clang's precompiled headers
 # contain their own path, so ccache would share no object between clones. It therefore hashes
-# HEADER.pch.sum instead, which is the digest of all the text that the header was made from.
+# HEADER.pch.sum instead, which is the digest of the flags and all the text that the header was made from.
 set -euo pipefail
 command -v ccache >/dev/null || exec "$@"
 previous='' output='' dependencies=''
@@ -24,4 +24,7 @@ fi
 rm -f "$output.sum"
 "$@" # Not from the cache, where it would name the files of another clone.
 # Without a sum, ccache hashes the header itself.
-sed '1s/^[^:]*://; s/\\$//' "$dependencies" | xargs cat | sha256sum >"$output.sum" || rm "$output.sum"
+{
+  printf '%s\n' "${@//"${CCACHE_BASEDIR:-}"/}"
+  sed '1s/^[^:]*://; s/\\$//' "$dependencies" | xargs cat
+} | sha256sum >"$output.sum" || rm "$output.sum"
