@@ -126,7 +126,7 @@ void WriteHtml(const Report& report, const std::string& scratch, const std::stri
   const Strings command = {"python3", SiblingProgram("firn-bench-plot.py"),
                            scratch + "/report.json", path};
   Require(AwaitSuccess(Spawn(command)),
-          "cannot write the --html report; check the path and install python3-matplotlib");
+          "cannot write the --html report; check the path and install matplotlib");
 }
 
 int Main(const Strings& arguments) {

@@ -50,8 +50,9 @@ def build(release):
             pytest.skip(f"this clone does not have the commit {RELEASES[release]}")
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
     # Releases up to 0.3.0 are built unoptimised, which is twice as fast, and took reflection.proto
-    # from the system. The preset of later ones builds quickly by itself.
+    # from the system. The preset of later ones builds quickly by itself. All had Debian's compiler.
     subprocess.run(["cmake", "--preset", "dev", "-DFIRN_TESTS=OFF", "-DFIRN_BENCH=OFF",
+                    "-DCMAKE_CXX_COMPILER=/usr/bin/g++",
                     f"-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG -fmacro-prefix-map={folder}/=",
                     "-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF", f"-DGRPC_PROTO_DIR={SOURCE}/proto"],
                    cwd=folder, check=True)

@@ -10,7 +10,7 @@ import pytest
 from clone import ROOT
 from shared_object import run
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(app CXX)
 {settings}
 add_subdirectory({source} firn)

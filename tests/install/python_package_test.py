@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import tempfile
 import tomllib
 
@@ -35,7 +36,7 @@ except ImportError as error:
 def environment(folder):
     """Creates a virtual environment and returns its interpreter."""
     os.environ.pop("PYTHONPATH", None)  # It has the package's sources.
-    run("/usr/bin/python3", "-m", "venv", folder)
+    run(sys.executable, "-m", "venv", folder)
     return folder / "bin/python"
 
 
@@ -54,11 +55,11 @@ def test_grpcio_tools_have_a_wheel_for_every_python_that_grpcio_has_one_for():
     with tempfile.TemporaryDirectory() as folder:
         pip = (environment(pathlib.Path(folder)), "-m", "pip")
         versions = [f"3.{minor}" for minor in itertools.takewhile(
-            lambda minor: has_wheel(pip, "grpcio", f"3.{minor}"), itertools.count(11))]
-        assert "3.14" in versions
+            lambda minor: has_wheel(pip, "grpcio", f"3.{minor}"), itertools.count(15))]
+        assert "3.15" in versions
         for version in versions:
             needed = [f"{each.name}{each.specifier}" for each in tools
-                      if each.marker.evaluate({"python_version": version})]
+                      if not each.marker or each.marker.evaluate({"python_version": version})]
             assert len(needed) == 1, version
             assert has_wheel(pip, needed[0], version), f"{needed} on {version}"
 

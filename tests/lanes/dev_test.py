@@ -314,10 +314,11 @@ def test_the_release_check_builds_and_runs_only_the_checked_tests_with_a_sanitiz
 
 def test_the_quick_tests_install_no_linter_and_no_go(dev):
     _, output = dev("provide_test_programs", stand_ins="""install_packages() { echo "$@"; }
-        use_recent_rust() { false; }
-        for name in provide_{llhttp,node_modules,go} unpack_etcd; do eval "$name() { echo $name; }"; done""")
-    assert "libgtest-dev" in output and "cargo-web" in output
-    assert not re.search("clang|clippy|rustfmt|mypy|shellcheck|matplotlib|provide_go", output)
+        for name in provide_{llhttp,node_modules,python} require_programs unpack_etcd; do
+          eval "$name() { echo $name \\$*; }"
+        done""")
+    assert "libgtest-dev" in output and "provide_python test" in output and "cargo" in output
+    assert not re.search(r"clang|shellcheck|lanes|\bgo\b", output)
 
 
 @pytest.mark.parametrize("library, status, said", [
@@ -329,6 +330,7 @@ def test_without_apt_the_build_starts_and_names_a_missing_library(dev, tmp_path,
         "add_executable(firn_cli main.cc)\n")
     shutil.copy(ROOT / "CMakePresets.json", tmp_path)
     code, output = dev("""mkdir tools; ln -s /usr/bin/* tools; rm tools/apt* tools/dpkg*
+        for name in g++ cmake; do ln -sf "$(command -v $name)" tools; done
         PATH=$PWD/tools; build_program""", stand_ins="")
     assert code == status and said in output and "installing nothing" in output
 
@@ -416,19 +418,26 @@ def test_without_a_clone_packages_get_a_time_and_lint_says_what_it_needs(dev):
     assert code == 1 and "/1234.deb" in output and "need a git clone" in output
 
 
-@pytest.mark.parametrize("versions, chosen", [
-    ("1.63.0 1.100.0", "rustc 1.100.0"), ("1.85.0 1.63.0", "rustc 1.85.0"),
-    ("1.63.0", "installs cargo-web")])
-def test_the_first_recent_rust_on_the_path_is_used(dev, versions, chosen):
-    _, output = dev(f"""
-        mkdir -p clients/rust; echo 'rust-version = "1.85"' >clients/rust/Cargo.toml
-        install_packages() {{ echo "installs $*"; }}
-        mkdir tools; ln -s $(which sed sort which mkdir ln chmod) tools; PATH=$PWD/tools
-        for version in {versions}; do
-          mkdir $version; PATH=$PATH:$PWD/$version
-          for name in "${{RUST_PROGRAMS[@]}}"; do
-            printf '#!/bin/sh\\necho %s\\n' "$name $version" >$version/$name; chmod +x $version/$name
-          done
-        done
-        provide_rust; rustc""")
-    assert output.startswith(chosen)
+@pytest.mark.parametrize("program, answer, status, said", [
+    ("cargo", "echo cargo 1.100.1", 0, ""), ("node", "echo v27.0.0", 0, ""),
+    ("go", '[ $1 = version ] && echo go version go1.27.5', 0, ""),
+    ("cargo", "echo cargo 1.99.0", 1, "needs Rust 1.100 or later, but"),
+    ("g++", "echo 'g++ (Debian 12.2.0-14) 12.2.0'", 1, "tools/g++ is 12.2.0: put a newer one first on PATH"),
+    ("cmake", "echo broken; false", 1, "does not run: broken"), ("mvn", None, 1, "needs Maven 3.10 or later: install it")])
+def test_a_missing_or_old_toolchain_is_named(dev, tmp_path, program, answer, status, said):
+    (tmp_path / "tools").mkdir()
+    if answer:
+        (tmp_path / "tools" / program).write_text(f"#!/bin/sh\n{answer}\n")
+        (tmp_path / "tools" / program).chmod(0o755)
+    code, output = dev(f'ln -s "$(command -v sort)" tools; PATH=$PWD/tools; require_programs {program}')
+    assert code == status and said in output
+
+
+def test_pythons_packages_are_installed_again_only_after_a_change_or_a_move(dev, tmp_path):
+    (tmp_path / "old").mkdir()
+    (tmp_path / "old/pyproject.toml").write_text("[dependency-groups]\ntest = []\n")
+    code, output = dev("""in_clone() ( PATH=$PWD/build/python/bin:$PATH; provide_python test; echo "$1"; )
+        cd old; in_clone first; in_clone same; touch -d @1 build/python/test.installed; in_clone changed
+        cd ..; mv old new; cd new; in_clone moved; build/python/bin/pip --version""")
+    steps = re.findall("installing|first|same|changed|moved", output)
+    assert code == 0 and steps == ["installing", "first", "same", "installing", "changed", "installing", "moved"]

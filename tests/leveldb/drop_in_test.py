@@ -4,19 +4,19 @@ in place of LevelDB's own library, and finds the data that it had."""
 import os
 import pathlib
 import subprocess
+import sys
 
+import plyvel
 import pytest
 
 from program import try_run
-
-plyvel = pytest.importorskip("plyvel", reason="there is no plyvel: apt-get install python3-plyvel")
 
 LIBRARY = pathlib.Path(os.environ["FIRN_LEVELDB"])
 PROGRAM = pathlib.Path(__file__).parent / "plyvel_program.py"
 
 
 def run(directory, **environment):
-    done = subprocess.run(["/usr/bin/python3", PROGRAM, directory], capture_output=True, text=True,
+    done = subprocess.run([sys.executable, PROGRAM, directory], capture_output=True, text=True,
                           timeout=120, check=False, env={**os.environ, **environment})
     assert done.returncode == 0, done.stderr
     return done.stdout
@@ -44,7 +44,7 @@ def test_data_is_taken_along(tmp_path):
     old = tmp_path / "database"
     wanted = run(old)
     again = run(old)
-    refused = subprocess.run(["/usr/bin/python3", PROGRAM, old], capture_output=True, text=True,
+    refused = subprocess.run([sys.executable, PROGRAM, old], capture_output=True, text=True,
                              timeout=120, check=False,
                              env={**os.environ, "LD_PRELOAD": str(LIBRARY)})
     assert "firn import leveldb" in refused.stderr
@@ -71,7 +71,7 @@ def test_leveldb_itself_cannot_overwrite_the_database(tmp_path, is_imported):
     assert "not a LevelDB database" in import_leveldb(database, "--to", tmp_path / "again").stderr
     run(database, LD_PRELOAD=str(LIBRARY))
 
-    subprocess.run(["/usr/bin/python3", "-c", f"import plyvel; plyvel.destroy_db('{database}')"],
+    subprocess.run([sys.executable, "-c", f"import plyvel; plyvel.destroy_db('{database}')"],
                    check=True, timeout=120, env={**os.environ, "LD_PRELOAD": str(LIBRARY)})
     assert not database.exists()
 
@@ -86,7 +86,7 @@ def test_what_is_no_leveldb_is_refused(tmp_path):
 def test_repair_says_where_there_is_nothing(tmp_path):
     program = f"import plyvel; plyvel.repair_db({str(tmp_path / 'nothing/at/all')!r})"
     for environment in ({}, {"LD_PRELOAD": str(LIBRARY)}):
-        done = subprocess.run(["/usr/bin/python3", "-c", program], capture_output=True, text=True,
+        done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True,
                               timeout=120, check=False, env={**os.environ, **environment})
         assert "at/all: No such file or directory" in done.stderr
 

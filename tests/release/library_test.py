@@ -11,7 +11,7 @@ from pages import sections
 from released import User
 
 CONSUMER = ROOT / "tests/install/consumer"
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(app C CXX)
 find_package(Firn CONFIG REQUIRED)
 add_executable(app {source})

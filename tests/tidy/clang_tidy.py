@@ -90,7 +90,7 @@ class Checker:
 
     def check(self, unit: str) -> subprocess.CompletedProcess[str]:
         flags = (["-p", str(self.build)] if unit in self.units.commands
-                 else ["--", "-std=c++20", f"-I{self.root}/include"])
+                 else ["--", "-std=c++23", f"-I{self.root}/include"])
         return subprocess.run([self.program, "--quiet", self.root / unit, *flags],
                               check=False, text=True, errors="replace", capture_output=True)
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # An outside project whose programs link libfirn_client, but use none of its symbols.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(client C CXX)
 add_link_options(-Wl,--as-needed,--gc-sections)
 find_package(Firn CONFIG REQUIRED)

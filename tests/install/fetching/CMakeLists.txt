@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # A third-party project that fetches Firn and fails on any side effect.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(fetching CXX)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_COMPILE_WARNING_AS_ERROR ON)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What libfirn and its tests link, for targets for which Debian has no packages. SOURCES holds
 # Debian's source packages, unpacked.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(firn_dependencies C CXX)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_C_VISIBILITY_PRESET hidden)
