@@ -15,6 +15,7 @@ firn_protoc(PROTO_SERVICES ${PROTO_CPP} PROTOS ${FIRN_PROTOS} grpc/health/v1/hea
   OPTIONS --grpc_out=${PROTO_CPP} --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN})
 add_library(firn_proto STATIC EXCLUDE_FROM_ALL ${PROTO_SERVICES})
 target_link_libraries(firn_proto PUBLIC firn_messages gRPC::grpc++)
+target_compile_options(firn_proto PUBLIC -Wno-cpp)  # Debian's Abseil includes <ciso646>.
 firn_cold_code(firn_proto)
 firn_instrument_foreign(firn_proto)
 # For tools such as clang-tidy, which need the headers but build nothing.

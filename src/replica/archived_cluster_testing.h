@@ -36,7 +36,8 @@ class ArchivedCluster : public ElectedCluster {
     node.configure = [this, store, folder = FolderOf(node)](ReplicaSetup& setup) {
       setup.driver.mark_interval = std::chrono::seconds(10);
       setup.driver.row_checksum_interval = 1 << 20;
-      ArchiveSetup archive{.options = {.store = store, .local_bytes_max = local_bytes_max_},
+      const ArchiveOptions options{.store = store, .local_bytes_max = local_bytes_max_};
+      ArchiveSetup archive{.options = options,
                            .scheduler = setup.node.environment.scheduler,
                            .open_store = std::bind_front(&ArchivedCluster::OpenOther, this),
                            .pace = {.local_bytes_min = 1}};

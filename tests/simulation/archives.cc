@@ -60,10 +60,11 @@ Result<std::shared_ptr<ObjectStore>> Archives::OpenLender(const std::string& url
 void Archives::AttachStore(std::shared_ptr<ObjectStore> store, NodeSetup& setup) {
   using std::chrono::seconds;
   const std::string url = store->Url();
-  ArchiveSetup archive{.options = {.store = std::move(store),
-                                   .retention = seconds(5),
-                                   .local_bytes_max = local_bytes_max_,
-                                   .close_timeout = seconds(1)},
+  const ArchiveOptions options{.store = std::move(store),
+                               .retention = seconds(5),
+                               .local_bytes_max = local_bytes_max_,
+                               .close_timeout = seconds(1)};
+  ArchiveSetup archive{.options = options,
                        .scheduler = setup.environment.scheduler,
                        .open_store = std::bind_front(&Archives::OpenLender, this)};
   archive.pace.base_interval = seconds(3);
