@@ -101,14 +101,14 @@ def test_buckets_and_then_encryption(system):
 
 
 def test_python(system):
-    user = Newcomer(system, "python", install_page.packages("every build", "Python"))
+    user = Newcomer(system, "python", install_page.packages("every build"))
     user.run(user.commands("Install the package"))
     user.check("venv/bin/python rows.py")
 
 
 @pytest.mark.parametrize("way", ["from_git", "from_checkout"])
 def test_nodejs(system, way):
-    user = Newcomer(system, "nodejs", install_page.packages("every build", "Node.js"))
+    user = Newcomer(system, "nodejs", install_page.packages("every build"))
     user.run(install_page.command("Node.js", "file:///srv/firn-source") if way == "from_git"
              else user.commands("Install the package"))
     user.check("node rows.mjs")

@@ -36,13 +36,8 @@ provide_macos_libraries() { # for the client and libfirn_s3
 }
 
 provide_macos_python() {
-  local python
-  python=$(basename "$(realpath /usr/bin/python3)")
-  mkdir -p "$MACOS_USR/lib/cmake"
-  cp -rpL /usr/include/{pybind11,"$python"} "$MACOS_USR/include"
-  cp -p "/usr/include/$(gcc -print-multiarch)/$python/pyconfig.h" "$MACOS_USR/include/$python"
-  cp -rp /usr/lib/cmake/pybind11 "$MACOS_USR/lib/cmake"
-  write_stub "$python" # CMake looks for it, although a module does not link it.
+  cp -rpL "$(python3 -c 'import sysconfig; print(sysconfig.get_path("include"))')" "$MACOS_USR/include"
+  cp -rp "$(python3 -m pybind11 --cmakedir)"/../../../{include,share} "$MACOS_USR"
 }
 
 # For cmake/toolchains/macos_modules.cmake. Zig builds libc++ into its cache when it first links C++.
