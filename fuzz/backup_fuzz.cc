@@ -20,7 +20,7 @@ namespace {
 class Counter final : public firn::BackupReader::Visitor {
  public:
   firn::Result<void> OnFile(const std::string& name, std::uint64_t size) override {
-    FIRN_CHECK(name.find('/') == std::string::npos && name != "..", name);
+    FIRN_CHECK(!name.contains('/') && name != "..", name);
     FIRN_CHECK(awaited_ == 0, awaited_);
     awaited_ = size;
     return {};

@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string input(reinterpret_cast<const char*>(data), size);
   const auto url = ParseClusterUrl(input);
   // No message has a "~" of its own, and the seeds' secrets do.
-  FIRN_CHECK(url ? !url->endpoints.empty() : url.error().context.find('~') == std::string::npos);
+  FIRN_CHECK(url ? !url->endpoints.empty() : !url.error().context.contains('~'));
 
   const std::string password = input.substr(0, 72);
   const auto encoded =

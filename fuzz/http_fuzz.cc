@@ -167,7 +167,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Parsed whole = Parse(input, input.size());
   FIRN_CHECK(Coarse(Parse(input, 1 + data[0] % 17)) == Coarse(whole));
   for (const std::string& request : whole.requests) {
-    if (request.find("host: ") != std::string::npos) {  // HTTP/1.0 needs none.
+    if (request.contains("host: ")) {  // HTTP/1.0 needs none.
       FIRN_CHECK(Parse(request, request.size()).requests == std::vector<std::string>{request},
                  request);
     }

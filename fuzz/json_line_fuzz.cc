@@ -19,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     rest.remove_prefix(line.size() == rest.size() ? line.size() : line.size() + 1);
     const std::string answer = node.Say(line);
     if (!answer.starts_with("report: ")) {
-      FIRN_CHECK(answer.find('\n') == std::string::npos, answer);
+      FIRN_CHECK(!answer.contains('\n'), answer);
       FIRN_CHECK(firn::node::ParseMessage(answer).has_value(), answer);
     }
   }

@@ -19,8 +19,7 @@ inline constexpr const char* kTooManyOpenFiles = "too many open files";
 // Matches the system's reason, because only the code and the context survive a trip through a
 // program built with released headers: Error has no spare member, and its padding is arbitrary.
 inline bool IsOutOfDescriptors(const Error& error) {
-  return error.code == ErrorCode::kNoSpace &&
-         error.context.find(kTooManyOpenFiles) != std::string::npos;
+  return error.code == ErrorCode::kNoSpace && error.context.contains(kTooManyOpenFiles);
 }
 
 }  // namespace firn

@@ -25,11 +25,11 @@ inline std::uint64_t KeyHead(std::string_view key, std::size_t skip = 0) {
   std::uint64_t head = 0;
   if (left >= kHeadBytes) [[likely]] {
     std::memcpy(&head, key.data() + skip, kHeadBytes);
-    return __builtin_bswap64(head);
+    return std::byteswap(head);
   }
   if (key.size() >= kHeadBytes) {  // Load the last eight bytes and shift out those before `skip`.
     std::memcpy(&head, key.data() + key.size() - kHeadBytes, kHeadBytes);
-    return __builtin_bswap64(head) << 8 << 8 * (kHeadBytes - 1 - left);
+    return std::byteswap(head) << 8 << 8 * (kHeadBytes - 1 - left);
   }
   for (std::size_t i = 0; i < left; ++i) {
     head |= std::uint64_t{static_cast<std::uint8_t>(key[skip + i])} << (56 - 8 * i);

@@ -20,7 +20,7 @@ Result<NetworkAddress> ParseNetworkAddress(std::string_view text) {
   std::string_view host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) {
     host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
+  } else if (host.contains(':')) {
     return refuse("has colons in its host");
   }
   if (host.empty()) {
@@ -37,7 +37,7 @@ Result<NetworkAddress> ParseNetworkAddress(std::string_view text) {
 }
 
 std::string Format(const NetworkAddress& address) {
-  const bool is_ipv6 = address.host.find(':') != std::string::npos;
+  const bool is_ipv6 = address.host.contains(':');
   return (is_ipv6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
 }
 

@@ -122,7 +122,7 @@ Result<std::shared_ptr<Loaded>> TlsCredentials::State::ReadSuccessor(
   // files before that moment and some after it.
   FIRN_TRY_ASSIGN(TlsContents contents, ReadTlsFiles(setup_.files));
   // OpenSSL would wait for the password on the terminal, and no later renewal would be seen.
-  if (contents.key.find("ENCRYPTED") != std::string::npos) {
+  if (contents.key.contains("ENCRYPTED")) {
     return Error{ErrorCode::kInvalidArgument,
                  setup_.files.key +
                      " is encrypted, and a running node cannot ask for its password: decrypt it"};

@@ -100,7 +100,7 @@ class TestNode {
     return !received_.empty();
   }
   void AwaitLog(const std::string& part) {
-    Await([&]() FIRN_REQUIRES(mutex_) { return log_.find(part) != std::string::npos; });
+    Await([&]() FIRN_REQUIRES(mutex_) { return log_.contains(part); });
   }
   void AwaitUnreachable(NodeId peer) {
     Await([&]() FIRN_REQUIRES(mutex_) { return unreachable_[peer] > 0; });

@@ -9,7 +9,7 @@ namespace firn {
 // As in etcd, the socket unixs://db1:2380 belongs to the host db1.
 bool NamesPeer(const x509_st& certificate, NodeId node, const std::string& address) {
   std::string named(net::UnixPathOf(address).value_or(address));
-  if (named != address && named.find('/') != std::string::npos) {
+  if (named != address && named.contains('/')) {
     named = "localhost";
   }
   return node == NodeId{} ? net::IsNodeCertificate(certificate, named)

@@ -40,7 +40,7 @@ std::string Describe(const Fitness& fitness) {
 
 // "ID MATCH FACT… [write=TICKS]"
 LeaderFacts::Candidate ParseCandidate(const std::string& line) {
-  const auto has = [&line](const char* word) { return line.find(word) != std::string::npos; };
+  const auto has = [&line](const char* word) { return line.contains(word); };
   LeaderFacts::Candidate candidate{.has_whole_log = has("whole-log"),
                                    .is_store_damaged = has("damaged"),
                                    .keeps_up = !has("slow"),

@@ -13,9 +13,7 @@ namespace {
 
 constexpr std::string_view kPrecious = "a value that must survive";
 
-bool Mentions(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
-}
+bool Mentions(const std::string& text, std::string_view part) { return text.contains(part); }
 
 // `a` leads at first, and `b` and `c` follow.
 class RepairTest : public testing::Test {

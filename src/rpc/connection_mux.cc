@@ -34,8 +34,8 @@ int OnClientHello(SSL* connection, int*, void*) {
   if (SSL_client_hello_get0_ext(connection, TLSEXT_TYPE_application_layer_protocol_negotiation,
                                 &protocols, &size) == 1) {
     const std::string_view names(reinterpret_cast<const char*>(protocols), size);
-    hello.speaks_http1 = names.find("\x08http/1.1") != std::string_view::npos;
-    hello.speaks_http2 = names.find("\x02h2") != std::string_view::npos;
+    hello.speaks_http1 = names.contains("\x08http/1.1");
+    hello.speaks_http2 = names.contains("\x02h2");
   }
   return SSL_CLIENT_HELLO_ERROR;
 }

@@ -386,7 +386,7 @@ void Http2Session::AddHeader(std::string_view name, std::string_view value) {
       break;
     case HeaderName::kGrpcEncoding: head_.encoding = ParseMessageEncoding(value); break;
     case HeaderName::kGrpcAcceptEncoding:
-      head_.accepts_gzip = head_.accepts_gzip || value.find("gzip") != std::string_view::npos;
+      head_.accepts_gzip = head_.accepts_gzip || value.contains("gzip");
       break;
     case HeaderName::kGrpcTimeout:
       if (const auto timeout = options_.enforces_deadlines ? ParseTimeout(value) : std::nullopt) {

@@ -3,6 +3,7 @@
 // Integers of any width in a row of bytes, with the most significant bit first.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -13,7 +14,7 @@ namespace firn {
 
 // Returns at least 57 bits from bit `position` on, aligned to the left. Reads eight bytes.
 inline std::uint64_t BitsAt(const char* bytes, std::size_t position) {
-  return __builtin_bswap64(LoadLittle<std::uint64_t>(bytes + position / 8)) << position % 8;
+  return std::byteswap(LoadLittle<std::uint64_t>(bytes + position / 8)) << position % 8;
 }
 
 // Appends to a string, which is complete only after EndByte.
@@ -27,7 +28,7 @@ class BitWriter {
     pending_bits_ += bits;
     if (pending_bits_ >= 32) {
       pending_bits_ -= 32;
-      PutLittle(out_, __builtin_bswap32(static_cast<std::uint32_t>(pending_ >> pending_bits_)));
+      PutLittle(out_, std::byteswap(static_cast<std::uint32_t>(pending_ >> pending_bits_)));
     }
   }
   // Fills the last byte with zeros.

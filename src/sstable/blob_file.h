@@ -6,6 +6,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -23,12 +24,10 @@ namespace firn {
 // The key of a chunk: its ordinal in big-endian order.
 class ChunkKey {
  public:
-  explicit ChunkKey(std::uint32_t ordinal) {
-    StoreLittle(bytes_.data(), __builtin_bswap32(ordinal));
-  }
+  explicit ChunkKey(std::uint32_t ordinal) { StoreLittle(bytes_.data(), std::byteswap(ordinal)); }
   // Returns UINT32_MAX, which no reference uses, for any other key.
   static std::uint32_t OrdinalOf(std::string_view key) {
-    return key.size() == 4 ? __builtin_bswap32(LoadLittle<std::uint32_t>(key.data())) : UINT32_MAX;
+    return key.size() == 4 ? std::byteswap(LoadLittle<std::uint32_t>(key.data())) : UINT32_MAX;
   }
 
   std::string_view view() const { return {bytes_.data(), bytes_.size()}; }

@@ -7,6 +7,7 @@
 // A Block is a view, so its bytes must outlive it. It is immutable and thread-safe.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -105,7 +106,7 @@ class Block {
   // Writes the key's suffix, KeyBytes(i) - prefix().size() bytes, and may overrun it by up to eight
   // bytes. Returns the end of the key.
   char* StoreSuffix(std::uint32_t i, char* out) const {
-    const std::uint64_t bytes = __builtin_bswap64(Head(i) << head_shift_);
+    const std::uint64_t bytes = std::byteswap(Head(i) << head_shift_);
     std::memcpy(out, &bytes, kHeadBytes);
     const std::string_view tail = Tail(i);
     out += HeadLength(i);

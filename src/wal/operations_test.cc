@@ -44,7 +44,7 @@ TEST(Operations, TruncatedOperationsAreRejected) {
   batch.Delete("other");
   for (std::size_t size = 1; size < batch.bytes(); ++size) {
     const std::string text = Describe(batch.encoded().substr(0, size));
-    EXPECT_EQ(text.find("corruption") == std::string::npos, size == first) << size << text;
+    EXPECT_EQ(text.contains("corruption"), size != first) << size << text;
     EXPECT_EQ(text.starts_with("put key="), size >= first) << size;
   }
 }

@@ -184,8 +184,7 @@ std::optional<BucketClient::Failure> BucketClient::Attempt(const BucketRequest& 
   const long status = response->status;
   const bool is_success =
       (status >= 200 && status < 300) || (request.returns_object && status == 416);
-  const bool is_error_document = !request.returns_object &&
-                                 response->body.find("<Error") != std::string::npos &&
+  const bool is_error_document = !request.returns_object && response->body.contains("<Error") &&
                                  ParseXml(response->body).value_or(XmlElement()).name == "Error";
   if (is_success && !is_error_document && request.accept(*response)) {
     return std::nullopt;

@@ -24,8 +24,7 @@ struct ListCursor {
   void Advance(const ListPage& page) {
     token = page.next_token;
     const std::string last = page.objects.empty() ? "" : page.objects.back().name;
-    if (token.find('+') != std::string::npos && last > start_after &&
-        last.find('+') == std::string::npos) {
+    if (token.contains('+') && last > start_after && !last.contains('+')) {
       token.clear();
       start_after = last;
     }

@@ -29,8 +29,7 @@ inline bool MarksOfflineObjects(std::string_view prefix) {
 
 // Whether a get has failed because this object or its data key is offline.
 inline bool IsOffline(std::string_view name, const Error& error) {
-  return error.context.find("InvalidObjectState") != std::string::npos &&
-         error.context.find(name) != std::string::npos;
+  return error.context.contains("InvalidObjectState") && error.context.contains(name);
 }
 
 inline constexpr std::string_view kKeyIsNeeded =

@@ -320,7 +320,7 @@ Result<void> DirectoryStore::Delete(std::string_view name) {
 Result<std::string> DirectoryStoreUrl(const std::string& directory) {
   std::error_code failure;
   const std::filesystem::path absolute = std::filesystem::absolute(directory, failure);
-  if (failure || directory.empty() || directory.find('\0') != std::string::npos) {
+  if (failure || directory.empty() || directory.contains('\0')) {
     return Error{ErrorCode::kInvalidArgument,
                  "object store \"" + directory + "\": expected the path of a directory"};
   }

@@ -30,8 +30,7 @@ bool IsKeptInWord(char c) { return c > ' ' && c <= '~' && c != '%'; }
 std::string PercentEncodeUrl(std::string_view bytes, std::string_view kept) {
   return PercentEncode(bytes, HexCase::kUpper, [kept](char c, std::size_t) {
     constexpr std::string_view kUnreserved = "abcdefghijklmnopqrstuvwxyz0123456789-_.~";
-    return kUnreserved.find(LowerCaseOf(c)) != std::string_view::npos ||
-           kept.find(c) != std::string_view::npos;
+    return kUnreserved.find(LowerCaseOf(c)) != std::string_view::npos || kept.contains(c);
   });
 }
 

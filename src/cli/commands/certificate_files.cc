@@ -61,7 +61,7 @@ Result<void> ReplacePair(const CertificatePaths& paths, const net::PemPair& pair
 // for a pair that no node can load, such as one that a crash has left half replaced.
 Result<void> CheckKeptKey(const CertificatePaths& paths, const std::string& pem) {
   const Result<std::string> key = ReadWholeFile(*PosixFileSystem(), paths.key);
-  if (key && key->find("ENCRYPTED") == std::string::npos &&
+  if (key && !key->contains("ENCRYPTED") &&
       !net::KeyMatchesCertificate({.certificate = pem, .key = *key})) {
     return Refused(paths.key + " is not the key of " + paths.certificate +
                    ": pass --new-key to replace both");
@@ -189,7 +189,7 @@ Result<void> AuthorityFiles::Renew(const CertificatePaths& paths,
   FIRN_TRY_ASSIGN(const std::string pem, ReadWholeFile(*PosixFileSystem(), paths.certificate));
   FIRN_TRY_ASSIGN(const auto summaries, Summarize(paths.certificate, pem));
   const net::CertificateSummary& old = summaries.front();
-  if (pem.find("PRIVATE KEY-----") != std::string::npos) {
+  if (pem.contains("PRIVATE KEY-----")) {
     return Refused(paths.certificate +
                    " also holds a key, which a renewal would lose: move it to " + paths.key);
   }

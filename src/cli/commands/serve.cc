@@ -96,8 +96,7 @@ std::string NodeTlsFlags(const server::Config& config) {
   std::string options;
   for (const server::Setting& setting : server::Settings()) {
     const std::string value = setting.get(config);
-    if (setting.name.find("tls-") != std::string_view::npos &&
-        value != setting.get(server::Config{})) {
+    if (setting.name.contains("tls-") && value != setting.get(server::Config{})) {
       options += " --" + std::string(setting.name) + " " + value;
     }
   }

@@ -32,9 +32,8 @@ std::string PlainText(const std::string& text) {
   constexpr double kExactMax = 0x1p53;
   double number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.find("e+") != std::string::npos && error == std::errc() &&
-      end == text.data() + text.size() && std::abs(number) <= kExactMax &&
-      number == std::trunc(number)) {
+  if (text.contains("e+") && error == std::errc() && end == text.data() + text.size() &&
+      std::abs(number) <= kExactMax && number == std::trunc(number)) {
     return std::to_string(static_cast<std::int64_t>(number));
   }
   return IsAmong(text, "~ null Null NULL") ? "" : text;
@@ -137,7 +136,7 @@ std::optional<std::string> PrefixOfSection(const std::string& key) {
 enum class Restriction : std::uint8_t { kNone, kText, kList, kChoice };
 
 Restriction RestrictionOf(const std::string& flag) {
-  if (flag.find("-allowed-") != std::string::npos || flag == "cipher-suites") {
+  if (flag.contains("-allowed-") || flag == "cipher-suites") {
     return Restriction::kList;
   }
   if (flag.ends_with("-file") || flag.starts_with("tls-") || flag == "host-whitelist") {

@@ -64,7 +64,7 @@ Result<void> CheckSpelling(const KnownFlag& flag, const std::string& name,
     return BadFlag("etcd ignores " + written + ": remove it, or its prefix \"experimental\"");
   }
   if (has_effect && written.starts_with("ETCD_") &&
-      (written != text::UpperCase(written) || written.find('-') != std::string::npos)) {
+      (written != text::UpperCase(written) || written.contains('-'))) {
     return BadFlag("etcd ignores " + written + ": remove it, or use capitals and underscores");
   }
   return {};
@@ -220,7 +220,7 @@ class FlagTranslator {
   Result<void> CheckLists() {
     for (const auto& [name, written] : written_) {
       const bool needs_items = IsAmong(name, "listen-client-urls listen-peer-urls auth-token") ||
-                               (Has(name) && name.find("-cert-allowed-") != std::string::npos);
+                               (Has(name) && name.contains("-cert-allowed-"));
       if (needs_items && ListItems(Get(name)).empty()) {
         return BadFlag(written + " is empty: give it a value, or remove it");
       }

@@ -75,7 +75,7 @@ Result<void> ResultOf(const Status& status) {
   const std::string text = status.ToString();
   if (status.IsCorruption()) {
     // RepairDB would discard such blocks.
-    return text.find("bad block type") == std::string::npos
+    return !text.contains("bad block type")
                ? Error{ErrorCode::kCorruption, text}
                : Error{ErrorCode::kUnsupported,
                        text +
@@ -83,14 +83,14 @@ Result<void> ResultOf(const Status& status) {
                            "or a later release of LevelDB. Compact the database there with "
                            "Snappy or without compression, and import again"};
   }
-  if (text.find("comparator") != std::string::npos && status.IsInvalidArgument()) {
+  if (text.contains("comparator") && status.IsInvalidArgument()) {
     return Error{ErrorCode::kInvalidArgument,
                  text +
                      ". Reading keys in the order of a custom comparator needs code of your "
                      "application. There, write them to a database with the default comparator, "
                      "and import that"};
   }
-  const bool is_locked = text.find("/LOCK:") != std::string::npos;
+  const bool is_locked = text.contains("/LOCK:");
   return Error{status.IsInvalidArgument() ? ErrorCode::kInvalidArgument
                : is_locked                ? ErrorCode::kBusy
                                           : ErrorCode::kIo,

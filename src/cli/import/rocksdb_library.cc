@@ -90,7 +90,7 @@ Result<RocksDBLibrary> RocksDBLibrary::Load(const std::string& path) {
   }
   const std::string cause = ::dlerror();
   const char* const advice =
-      cause.find("required by") != std::string::npos
+      cause.contains("required by")
           ? "add the directory of the libraries that it was built with to LD_LIBRARY_PATH"
           : "install it, on Debian 12 with 'apt install librocksdb7.8', or name a librocksdb.so "
             "with --library";

@@ -32,13 +32,13 @@ std::string_view OptionIn(std::string_view section, std::string_view name) {
 Result<RocksDBOptionsFile> RocksDBOptionsFile::Read(const std::string& directory) {
   FIRN_TRY_ASSIGN(std::vector<std::string> names, PosixFileSystem()->List(directory));
   std::erase_if(names, [](const std::string& name) {
-    return !name.starts_with("OPTIONS-") || name.find('.') != std::string::npos;
+    return !name.starts_with("OPTIONS-") || name.contains('.');
   });
   std::ranges::sort(names, {}, [](const std::string& n) { return std::tuple(n.size(), n); });
   RocksDBOptionsFile file;
   for (const std::string& name : names) {
     FIRN_TRY_ASSIGN(file.text_, ReadWholeFile(*PosixFileSystem(), JoinPath(directory, name)));
-    file.has_ttl_ = file.text_.find(kTtlFilter) != std::string::npos;
+    file.has_ttl_ = file.text_.contains(kTtlFilter);
     file.ever_had_ttl_ |= file.has_ttl_;
   }
   return file;
@@ -63,7 +63,7 @@ std::optional<std::chrono::seconds> RocksDBOptionsFile::TtlOf(std::string_view f
     const std::string_view filter = OfFamily(family, option);
     const std::string_view number = TextBetween(filter, ";ttl=", ";");
     std::int32_t seconds = 0;
-    if (filter.find(kTtlFilter) != std::string_view::npos &&
+    if (filter.contains(kTtlFilter) &&
         std::from_chars(number.begin(), number.end(), seconds).ec == std::errc()) {
       return std::chrono::seconds(std::max(seconds, 0));
     }

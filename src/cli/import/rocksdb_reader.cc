@@ -244,7 +244,7 @@ Result<void> RocksDBReader::Check(char* error, const std::string& where) const {
   const std::string said = error;
   api_.free(error);
   const auto mentions = [lower = text::LowerCase(said)](const char* words) {
-    return lower.find(words) != std::string::npos;
+    return lower.contains(words);
   };
   const std::string text = where + ": RocksDB reports \"" + said + "\". ";
   const std::string writer(options_.OfDatabase("rocksdb_version"));

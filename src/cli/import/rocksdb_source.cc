@@ -83,7 +83,7 @@ Result<void> RocksDBSource::CheckOptions(const std::string& family) const {
   }
   for (const char* option : {"compaction_filter", "compaction_filter_factory"}) {
     if (const std::string_view filter = options.OfFamily(family, option);
-        !filter.empty() && filter.find("TtlCompactionFilter") == std::string_view::npos) {
+        !filter.empty() && !filter.contains("TtlCompactionFilter")) {
       flags_.Warn(FamilyLabel(family) + " has the compaction filter " + QuoteSourceText(filter) +
                   "; the copy keeps what that has not yet removed");
     }

@@ -149,7 +149,7 @@ constexpr std::array kPemFields = {&client::TlsOptions::authorities,
 Result<std::string> ReadPem(const std::string& path, std::FILE* in) {
   FIRN_TRY_ASSIGN(const std::string saved, ReadInput(path, in));
   std::string pem = DecodeSavedText(saved);
-  if (pem.find("-----BEGIN ") == std::string::npos) {
+  if (!pem.contains("-----BEGIN ")) {
     return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
   }
   return pem;

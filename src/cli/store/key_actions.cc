@@ -45,8 +45,7 @@ std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool ke
 
 // Whether a program could not split the raw line of this entry.
 bool BreaksRawLine(const StoreEntry& entry) {
-  return entry.key.find_first_of("\t\n") != std::string_view::npos ||
-         entry.value.find('\n') != std::string_view::npos;
+  return entry.key.find_first_of("\t\n") != std::string_view::npos || entry.value.contains('\n');
 }
 
 // A directory tells the expiry only in a scan, which may need a table that a point read skips.

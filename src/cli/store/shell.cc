@@ -273,7 +273,7 @@ Result<const ShellCommand*> TakeShellCommand(Words& words) {
     return SyntaxError("unknown command '" + Escape(words[0]) + "'; try 'help'");
   }
   words.erase(words.begin());
-  const bool takes_prefix = command->usage.find("[PREFIX") != std::string_view::npos;
+  const bool takes_prefix = command->usage.contains("[PREFIX");
   if (takes_prefix && words.size() > 1 && words[0] == "--prefix") {  // As outside the shell.
     words.erase(words.begin());
   }

@@ -143,7 +143,7 @@ Result<ShellLine> SplitShellLine(std::string_view line,
   if (!plain || plain->has_lost_quotes || !fits(plain->words)) {
     return verbatim;
   }
-  if (verbatim && verbatim->words != plain->words && line.find('\'') != std::string_view::npos) {
+  if (verbatim && verbatim->words != plain->words && line.contains('\'')) {
     plain->warnings.emplace_back(
         "the single quotes are part of the text here; to omit them, use double quotes or none");
   }

@@ -11,7 +11,7 @@
 namespace firn::transfer {
 
 Result<void> AppendCellText(std::string& row, std::string_view text, CellStyle style) {
-  if (!IsValidUtf8(text) || text.find('\0') != std::string_view::npos) {
+  if (!IsValidUtf8(text) || text.contains('\0')) {
     return BadInput(
         "has binary data, which CSV and TSV cannot hold: dump keys and values as JSON Lines");
   }

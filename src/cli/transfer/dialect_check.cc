@@ -85,7 +85,7 @@ Result<void> DialectCheck::Observe(const TableRow& row) {
   line_ = input_.line();
   FIRN_TRY(ObserveLines(row));
   const std::string_view text = input_.text().substr(0, row.bytes());
-  const auto has = [text](char c) { return text.find(c) != std::string_view::npos; };
+  const auto has = [text](char c) { return text.contains(c); };
   if (!(doubts_escapes_ && has('\\')) && !(doubts_guards_ && has('\'')) &&
       !(doubts_quotes_ && is_often_unquoted_ && has('"'))) {
     return {};

@@ -5,6 +5,7 @@
 #include "cli/transfer/json_columns.h"
 
 #include <algorithm>
+#include <bit>
 #include <vector>
 
 #include "base/check.h"
@@ -43,7 +44,7 @@ class Transposer {
     return cursor_.ForEachMember([&](const std::string& label) -> Result<void> {
       FIRN_TRY_ASSIGN(const std::string_view value, cursor_.TakeValue());
       key_.clear();
-      PutLittle(key_, __builtin_bswap64(position++));
+      PutLittle(key_, std::byteswap(position++));
       return sorter_.Add({.key = key_ += label, .rank = names_.size() - 1, .value = value});
     });
   }

@@ -79,7 +79,7 @@ class JsonReader {
   char LineEnd() const {
     const std::string_view text = input_.text();
     const std::string_view end = text.substr(std::min(text.find_first_of("\r\n"), text.size()), 3);
-    return end.starts_with('\r') && end.find('\n') == std::string_view::npos ? '\r' : '\n';
+    return end.starts_with('\r') && !end.contains('\n') ? '\r' : '\n';
   }
 
   // Unless bad rows are set aside, a line that only seems complete stops the load anyway.

@@ -223,7 +223,7 @@ Result<void> JsonRowReader::AddRow(std::string_view row, JsonFields fields, cons
     value = *field;
   }
   FIRN_TRY(Utf8Text(value));
-  const auto has = [&value](char c) { return value.text.find(c) != std::string_view::npos; };
+  const auto has = [&value](char c) { return value.text.contains(c); };
   if (value.type != JsonField::Type::kString && (has('\n') || (!ignores_returns_ && has('\r')))) {
     CompactJson(value.text, compact_);
     value.text = compact_;

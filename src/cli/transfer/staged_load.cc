@@ -4,6 +4,8 @@
 // is the expiry, the lease, its TTL and the origin as varints, and then the record's value.
 #include "cli/transfer/staged_load.h"
 
+#include <bit>
+
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/printable.h"
@@ -119,7 +121,7 @@ Result<void> StagedLoad::Add(const Record& record) {
   }
   has_key_under_mark_ = has_key_under_mark_ || (number == 0 && IsKeyspaceKey(record.key));
   key_.clear();
-  PutLittle(key_, __builtin_bswap32(number));
+  PutLittle(key_, std::byteswap(number));
   value_.clear();
   for (const std::int64_t field : {record.expires_at_ms, record.lease, record.lease_ttl}) {
     PutVarint(value_, options_.drops_expiry ? 0 : static_cast<std::uint64_t>(field));
@@ -139,7 +141,7 @@ Result<void> StagedLoad::Add(const Record& record) {
 }
 
 Record StagedLoad::RecordOf(const SortItem& item) const {
-  const std::uint32_t number = __builtin_bswap32(LoadLittle<std::uint32_t>(item.key.data()));
+  const std::uint32_t number = std::byteswap(LoadLittle<std::uint32_t>(item.key.data()));
   Record record{.keyspace = keyspaces_.at(number).name, .key = item.key.substr(kNumberBytes)};
   Decoder fields(item.value);
   for (std::int64_t* field : {&record.expires_at_ms, &record.lease, &record.lease_ttl}) {

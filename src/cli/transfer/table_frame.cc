@@ -44,8 +44,7 @@ Result<bool> TableFrame::Observe(std::string_view row, bool is_ragged) {
   }
   // psql puts a plus sign in the margin of a cell that continues on the next line.
   if (is_padded_ && header_.dialect.offsets.empty() &&
-      (line.find("+|") != std::string_view::npos ||
-       (line.ends_with('+') && line.size() >= rule_.size()))) {
+      (line.contains("+|") || (line.ends_with('+') && line.size() >= rule_.size()))) {
     return input_.Locate(
         BadInput("a cell is wrapped onto the next line: export the table as CSV or JSON"));
   }

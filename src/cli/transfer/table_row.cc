@@ -157,7 +157,7 @@ void TableRow::TakeEscaped(std::string_view text, const Dialect& dialect) {
   lines_ += static_cast<std::uint64_t>(std::ranges::count(cell, '\n'));
   cell = dialect.trims ? text::Trim(cell) : cell;
   const bool is_null = cell == "\\N";
-  const bool is_literal = is_null || cell.find('\\') == std::string_view::npos;
+  const bool is_literal = is_null || !cell.contains('\\');
   cells_.push_back(
       {.text = is_literal ? cell : Unescaped(cell, Escapes::kAll, false), .is_null = is_null});
   at_ = end;

@@ -18,7 +18,7 @@ struct WireText {
       case Position::kWhole: return message == words;
       case Position::kAnywhere: break;
     }
-    return message.find(words) != std::string_view::npos;
+    return message.contains(words);
   }
 
   Meaning cause;
@@ -103,7 +103,7 @@ rpc::Effect EffectOf(const Attempt& attempt) {
   const bool is_refusal = attempt.code == rpc::RpcCode::kFailedPrecondition ||
                           attempt.code == rpc::RpcCode::kInvalidArgument;
   const auto is_in_text = [&attempt](std::string_view words) {
-    return attempt.text.find(words) != std::string::npos;
+    return attempt.text.contains(words);
   };
   const bool is_rejection = reason == Reason::kConflict || reason == Reason::kKeyspaceNotFound ||
                             (is_refusal && std::ranges::any_of(kTextsOfRejections, is_in_text));

@@ -273,7 +273,7 @@ TEST_F(OperationQueueTest, ThousandsOfHeldWritesLeaveIdsForOthers) {
 
 TEST_F(OperationQueueTest, LoneHeldWritesGiveUpTheirIds) {
   cluster_->serve = [this](const std::string& method, const OutgoingRequest& outgoing) {
-    if (outgoing.request.find("busy") != std::string::npos) {
+    if (outgoing.request.contains("busy")) {
       Attempt held = FailsBecause(Reason::kOverloaded);
       held.detail.cause = rpc::Cause::kKeysHeld;
       held.detail.effect = rpc::Effect::kNotApplied;

@@ -16,7 +16,7 @@ Result<std::vector<Member>> ParseInitialCluster(const std::string& text) {
     const std::string name = entry.substr(0, equals);
     const std::string url = equals == std::string::npos ? "" : entry.substr(equals + 1);
     const std::vector<std::string> address = AddressesOfUrls(url);
-    if (address.empty() || name.find('\n') != std::string::npos) {
+    if (address.empty() || name.contains('\n')) {
       return Error{ErrorCode::kInvalidArgument,
                    "--initial-cluster: write '" + Printable(entry) +
                        "' as name=http(s)://host:port or name=unix(s)://path"};

@@ -24,7 +24,7 @@ struct JoinAttempt {
   std::string provisional_list{};  // For FIRST_START, which is written after IDENTITY.
 
   // Whether the list is an initial cluster instead of client addresses.
-  bool has_peer_urls() const { return join_list.find('=') != std::string::npos; }
+  bool has_peer_urls() const { return join_list.contains('='); }
   Member member() const;
 
   friend bool operator==(const JoinAttempt&, const JoinAttempt&) = default;

@@ -244,7 +244,7 @@ class Shape {
     if (const auto at = word.find('~'); at != std::string::npos) {
       properties.value_bytes = std::stoull(word.substr(at + 1));
     }
-    properties.dense.is_settled = word.find('*') != std::string::npos;
+    properties.dense.is_settled = word.contains('*');
   }
 
   static TableMeta BlobFileOf(const std::string& word) {

@@ -34,8 +34,8 @@ void SimulatedDisk::Crash(CrashKind kind, Random& random) {
 void SimulatedDisk::PlanCrash(const PlannedCrash& plan) {
   operations_left_ = plan.nth;
   files_->SetHook([this, plan](const Operation& operation) {
-    if (!has_crashed_ && ChangesDisk(operation.kind) &&
-        operation.path.find(plan.name_part) != std::string::npos && --operations_left_ == 0) {
+    if (!has_crashed_ && ChangesDisk(operation.kind) && operation.path.contains(plan.name_part) &&
+        --operations_left_ == 0) {
       ++interrupted_writes_;
       Random random(plan.seed);
       Crash(plan.kind, random);

@@ -73,7 +73,7 @@ std::string CommonNameIn(const X509_NAME* subject, CertificateRules rules) {
   }
   std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
   OPENSSL_free(text);
-  return name.find('\0') == std::string::npos ? name : std::string();
+  return name.contains('\0') ? std::string() : name;
 }
 
 }  // namespace

@@ -221,7 +221,7 @@ Result<void> UseContents(SSL_CTX& context, const TlsSetup& setup, const TlsConte
 
 Result<std::string> ReadPem(const std::string& path) {
   FIRN_TRY_ASSIGN(std::string text, ReadWholeFile(*PosixFileSystem(), path));
-  if (text.find("-----BEGIN ") == std::string::npos) {
+  if (!text.contains("-----BEGIN ")) {
     return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
   }
   return text;

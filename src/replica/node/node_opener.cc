@@ -27,9 +27,7 @@ Error NoOtherCopy(const std::string& damage, const std::string& advice) {
 }
 
 Error WithPath(const std::string& path, const Error& error) {
-  return error.context.find(path) != std::string::npos
-             ? error
-             : Error{error.code, path + ": " + error.context};
+  return error.context.contains(path) ? error : Error{error.code, path + ": " + error.context};
 }
 
 // Whether this node is the only voter, as far as it can tell. Membership changes are synced at any

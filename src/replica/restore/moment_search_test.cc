@@ -149,9 +149,7 @@ std::string Search(const std::vector<FoundArchive>& archives, const WantedMoment
          (found->notes.empty() ? "" : ": " + found->notes[0]);
 }
 
-bool Says(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool Says(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST(MomentSearch, ATimeIncludesItsWholeMicrosecondOrMillisecond) {
   MemberLog log(1, {1, 4500us}, 1);

@@ -16,8 +16,8 @@ namespace {
 
 // The name comes from another machine and is used in a path.
 bool IsFileName(std::string_view name) {
-  return !name.empty() && name.size() <= 64 && name != "." && name != ".." &&
-         name.find('/') == std::string_view::npos && name.find('\0') == std::string_view::npos;
+  return !name.empty() && name.size() <= 64 && name != "." && name != ".." && !name.contains('/') &&
+         !name.contains('\0');
 }
 
 void PutRequest(std::string& out, const FetchRequest& request) {

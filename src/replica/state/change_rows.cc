@@ -2,6 +2,7 @@
 #include "replica/state/change_rows.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <utility>
 
@@ -34,7 +35,7 @@ std::string EncodeChangeRow(const ChangeRow& row) {
 
 std::string ChangeRowKey(std::uint64_t revision) {
   std::string key(kChangeRowPrefix);
-  PutLittle(key, __builtin_bswap64(revision));
+  PutLittle(key, std::byteswap(revision));
   return key;
 }
 

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <limits>
 
 #include "base/check.h"
@@ -35,7 +36,7 @@ std::string KeyStart(char kind) { return std::string(kReservedPrefix) + kind; }
 
 std::string SessionKey(std::uint64_t id) {
   std::string key = KeyStart('s');
-  PutLittle(key, __builtin_bswap64(id));
+  PutLittle(key, std::byteswap(id));
   return key;
 }
 
@@ -45,8 +46,8 @@ class ResultKey {
     const auto slot = static_cast<std::uint16_t>(sequence % SessionTable::kResultsMax);
     char* out = std::ranges::copy(kReservedPrefix, bytes_.data()).out;
     *out++ = 'r';
-    StoreLittle(out, __builtin_bswap64(id));
-    StoreLittle(out + sizeof id, __builtin_bswap16(slot));
+    StoreLittle(out, std::byteswap(id));
+    StoreLittle(out + sizeof id, std::byteswap(slot));
   }
   std::string_view view() const { return {bytes_.data(), bytes_.size()}; }
 

@@ -45,8 +45,8 @@ bool IsServiceLink(const std::string& variable) {
 // Whether Kubernetes could have set this value. If not, a user may have meant it as a setting.
 bool IsValueOfServiceLink(std::string_view variable, std::string_view text) {
   const bool is_url = variable.ends_with("_PORT") && !variable.ends_with("_SERVICE_PORT") &&
-                      variable.find("_PORT_") == std::string_view::npos;
-  return !is_url || text.find("://") != std::string_view::npos;
+                      !variable.contains("_PORT_");
+  return !is_url || text.contains("://");
 }
 
 constexpr std::string_view kPrefix = "FIRN_";

@@ -188,7 +188,7 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
   rpc::RpcStatus ParseRequests() {
     for (std::string_view rest = http_.body; !rest.empty();) {
       const std::string_view object = TakeObject(rest);
-      if (object.find('{') == std::string_view::npos) {
+      if (!object.contains('{')) {
         continue;  // Trailing text after the last object.
       }
       requests_.emplace_back(method().row.handler.request().New());

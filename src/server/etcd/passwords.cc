@@ -56,7 +56,7 @@ std::string_view ValidatePassword(std::string_view password) {
   if (password.size() > kPasswordBytesMax) {
     return "password length exceeds 72 bytes";
   }
-  return password.find('\0') != std::string_view::npos ? "password contains a zero byte" : "";
+  return password.contains('\0') ? "password contains a zero byte" : "";
 }
 
 bool CheckPassword(const std::string& password, const std::string& hash) {

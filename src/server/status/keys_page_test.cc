@@ -58,7 +58,7 @@ class KeysPageTest : public testing::Test {
 };
 
 TEST_F(KeysPageTest, NamesOnlyWhatTheViewerMayRead) {
-  const auto has = [this](const char* text) { return Get().find(text) != std::string::npos; };
+  const auto has = [this](const char* text) { return Get().contains(text); };
   EXPECT_TRUE(has("b/secret/") && has("b/secret2") && has("b/secret4") && has("\"a\""));
   EXPECT_FALSE(has("leased"));
   access_ = AccessOfAnn();

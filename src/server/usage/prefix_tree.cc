@@ -79,8 +79,7 @@ class PrefixFinder {
   // Returns the key up to the separator that ends the level after `parent`, or "" if there is none.
   // Leading separators end no level, so the first level of "/a/b" is "/a/".
   std::string_view NextLevelOf(std::string_view key, std::string_view parent) const {
-    const bool is_within_level =
-        !parent.empty() && separators_.find(parent.back()) == std::string_view::npos;
+    const bool is_within_level = !parent.empty() && !separators_.contains(parent.back());
     const std::size_t name =
         is_within_level ? parent.size() : key.find_first_not_of(separators_, parent.size());
     const std::size_t end = key.substr(0, kPrefixBytesMax).find_first_of(separators_, name);

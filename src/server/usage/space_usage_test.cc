@@ -453,8 +453,7 @@ TEST_F(SpaceUsage, CountsAnEntryOnceWhileACompactionHasCopiedIt) {
   }
   int measurements = 0;
   test_.files().SetHook([&](const Operation& operation) {
-    if (operation.kind == OperationKind::kCreate &&
-        operation.path.find(".sst") != std::string::npos) {
+    if (operation.kind == OperationKind::kCreate && operation.path.contains(".sst")) {
       EXPECT_NEAR(Of(Measure().at(0).total).keys, kCount, 50);
       ++measurements;
     }

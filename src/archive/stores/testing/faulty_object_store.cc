@@ -182,8 +182,7 @@ StoreFault FaultyObjectStore::Refuse(StoreRequest request, std::string_view name
     return StoreFault::kDeny;
   }
   for (FaultRule& rule : rules_) {
-    if (rule.request == request && rule.count > 0 &&
-        name.find(rule.part) != std::string_view::npos) {
+    if (rule.request == request && rule.count > 0 && name.contains(rule.part)) {
       --rule.count;
       return rule.fault;
     }
