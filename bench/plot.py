@@ -62,7 +62,8 @@ def bars(runs: list[Run], metric: str, scale: str) -> str:
     axes = Figure(figsize=(9, 0.5 + len(rows) * (len(engines) + 1) / 8)).subplots()
     height = 0.8 / len(engines)
     for i, (engine, own) in enumerate(engines.items()):
-        values = {rows.index(row) - 0.4 + (i + 0.5) * height: median(repeats, metric)
+        values = {rows.index(row) - 0.4 + (i + 0.5) * height:
+                  statistics.median(run["figures"][metric] for run in repeats)
                   for row, repeats in group(own, "row").items()}
         axes.bar_label(axes.barh(list(values), list(values.values()), height, label=engine,
                                  color=COLORS[engine]), fmt=" %.3g", fontsize=7)

@@ -79,7 +79,7 @@ def commit_for(write: WriteId) -> tuple[Method, Message]:
 def close_for(write: WriteId) -> tuple[Method, Message]:
     """The fence of a cluster without commits. It also discards the write's result."""
     method = dataclasses.replace(METHODS["CloseSession"], cluster=write.cluster)
-    return method, method.request(session=write.session)
+    return method, kv_pb2.CloseSessionRequest(session=write.session)
 
 
 def is_unsupported(failed: AttemptFailed) -> bool:

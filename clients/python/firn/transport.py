@@ -70,8 +70,9 @@ def warn_of_plaintext(trailers: Iterable[tuple[str, str | bytes]] | None) -> Non
 
 def failure_of(error: grpc.RpcError) -> AttemptFailed:
     """Converts the error of a grpc or grpc.aio call to an AttemptFailed."""
-    trailers = {name: value for name, value in (error.trailing_metadata() or ())
-                if isinstance(value, str)}
+    # Both APIs yield pairs, but the stubs do not declare the blocking one's as a tuple.
+    pairs = typing.cast(Iterable[tuple[str, str | bytes]], error.trailing_metadata() or ())
+    trailers = {name: value for name, value in pairs if isinstance(value, str)}
     try:
         reason = Reason.Reason.Value(trailers.get("firn-reason", "REASON_UNSPECIFIED"))
     except ValueError:
