@@ -20,8 +20,7 @@ Firn issues a `RuntimeWarning` for calls that look like mistakes. Run Python wit
 those calls fail instead.
 
 The package is fully typed, including the cluster's response messages. To check their repeated
-fields, install `types-protobuf`. mypy before 1.7 needs `--enable-incomplete-feature=Unpack` to
-check keyword options.
+fields, install `types-protobuf`.
 """
 import importlib
 import pkgutil

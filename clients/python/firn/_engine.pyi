@@ -7,28 +7,21 @@ seconds or a `datetime.timedelta`. Errors are subclasses of `firn.DatabaseError`
 """
 import contextvars
 import datetime
-import os
 import types
 import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
 
 from _typeshed import SupportsKeysAndGetItem
 
+from firn._arguments import _Compression, _Durability, _Path, _Time
 from firn.change import Change
 from firn.reports import (ArchivePoint, ArchiveReport, ArchiveSpan, ArchiveStatus, BlobFileInfo,
                           LevelInfo, MirrorStatus, ReaderStatus, ScrubStatus, Statistics)
 from firn.views import Items, Keys, Values
 
-_Text = bytes | bytearray | memoryview | str
-_Path = str | bytes | os.PathLike[str] | os.PathLike[bytes]
-_Time = float | datetime.timedelta
-_Moment = float | datetime.datetime  # A number counts seconds since 1970.
-_Durability = typing.Literal["process", "disk"]
-_WalAppend = typing.Literal["auto", "write", "mapped"]
-_Compression = typing.Literal["none", "lz4", "zstd", "dense"]
-_Key = typing.TypeVar("_Key", bound=_Text)  # A Mapping is invariant in its keys.
-_Yielded = typing.TypeVar("_Yielded")
-_Result = typing.TypeVar("_Result")
+type _Text = bytes | bytearray | memoryview | str
+type _Moment = float | datetime.datetime  # A number counts seconds since 1970.
+type _WalAppend = typing.Literal["auto", "write", "mapped"]
 
 class Resources:
     """One memory budget and one set of background threads, which several databases share.
@@ -39,14 +32,14 @@ class Resources:
     def __init__(self, memory_budget_bytes: int, background_threads: int = 0) -> None:
         """With `background_threads=0`, Firn uses one thread for each usable CPU."""
 
-class Scan(Iterator[_Yielded]):
+class Scan[Yielded](Iterator[Yielded]):
     """An iterator over the data as it was when the scan was created.
 
     After an error, each further step raises the same error again. On a cluster, a scan that Ctrl-C
     has interrupted cannot continue.
     """
-    def __iter__(self) -> Scan[_Yielded]: ...
-    def __next__(self) -> _Yielded: ...
+    def __iter__(self) -> Scan[Yielded]: ...
+    def __next__(self) -> Yielded: ...
     @property
     def expires(self) -> float | None:
         """When the entry that the scan yielded last expires, in Unix seconds. It is `None` if that
@@ -74,7 +67,7 @@ class Reader(Mapping[bytes, bytes]):
     def get(self, key: _Text, default: None = None) -> bytes | None:
         """Returns the value of `key`, or `default` if the key is missing."""
     @typing.overload
-    def get(self, key: _Text, default: _Result) -> bytes | _Result: ...
+    def get[Result](self, key: _Text, default: Result) -> bytes | Result: ...
     def multi_get(self, keys: Iterable[_Text]) -> list[bytes | None]:
         """Returns the value of each key, or `None` for a missing key. All values come from one
         state of the database.
@@ -146,7 +139,7 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         """Atomically deletes `key` and returns its value. For a missing key, it returns `default`
         if you pass one, and otherwise raises `KeyError`."""
     @typing.overload
-    def pop(self, key: _Text, default: _Result) -> bytes | _Result: ...
+    def pop[Result](self, key: _Text, default: Result) -> bytes | Result: ...
     def popitem(self) -> tuple[bytes, bytes]:
         """Removes and returns the entry with the smallest key."""
     def setdefault(self, key: _Text, default: _Text = "") -> bytes:
@@ -156,7 +149,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     def update(self, entries: SupportsKeysAndGetItem[_Text, _Text], /, **named: _Text) -> None:
         """Writes all entries of a mapping, or of an iterable of pairs, atomically."""
     @typing.overload
-    def update(self, entries: SupportsKeysAndGetItem[_Key, _Text], /, **named: _Text) -> None: ...
+    def update[Key: _Text](self, entries: SupportsKeysAndGetItem[Key, _Text], /,
+                           **named: _Text) -> None: ...  # A Mapping is invariant in its keys.
     @typing.overload
     def update(self, entries: Iterable[tuple[_Text, _Text]] = ..., /, **named: _Text) -> None: ...
     def clear(self) -> None:
@@ -205,8 +199,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     def transaction(self) -> Transaction:
         """Begins a `Transaction`. Its commit raises `firn.Conflict` if data that it read has
         changed. To retry automatically, use `transact`."""
-    def transact(self, body: Callable[[Transaction], _Result], *,
-                 durability: _Durability | None = None) -> _Result:
+    def transact[Result](self, body: Callable[[Transaction], Result], *,
+                         durability: _Durability | None = None) -> Result:
         """Calls `body` with a transaction, commits the transaction, and returns the result of
         `body`. If `body` raises, nothing is written.
 
@@ -604,7 +598,7 @@ def open_archive_reader(archive: _Path, *, cache_directory: _Path | None = None,
     """
 
 # The rest is for firn.aio. The extension's files async_*.h describe it.
-_Call = int  # The ID of a call that has started.
+type _Call = int  # The ID of a call that has started.
 
 class _Body: ...
 

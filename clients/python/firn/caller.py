@@ -53,9 +53,9 @@ LOGIN_TIME_MIN = 10.0
 ATTEMPTS_AT_ONCE_MAX = waits.ATTEMPTS_AT_ONCE_MAX  # Released programs import it from here.
 
 _LOGIN_TIMED_OUT = "timed out waiting for a response"
-_Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.DeleteRangeRequest,
-                      kv_pb2.BatchWriteRequest, kv_pb2.CompareAndSetRequest]
-_Unknown = type[failures.UnknownOutcome] | type[failures.ServerFailure]
+type _Write = (kv_pb2.PutRequest | kv_pb2.DeleteRequest | kv_pb2.DeleteRangeRequest
+               | kv_pb2.BatchWriteRequest | kv_pb2.CompareAndSetRequest)
+type _Unknown = type[failures.UnknownOutcome] | type[failures.ServerFailure]
 
 
 class Transport(typing.Protocol):
@@ -90,7 +90,7 @@ class Session:
         self._last = 0
         self._deadlines: dict[int, float] = {}  # Of the sequences in flight, oldest first.
 
-    def try_assign(self, call: "Progress", now: float) -> bool:
+    def try_assign(self, call: Progress, now: float) -> bool:
         """Gives the call the next id, unless the window is full."""
         while (oldest := next(iter(self._deadlines), 0)) and self._last - oldest + 1 >= WINDOW:
             if self._deadlines[oldest] > now:
@@ -119,7 +119,7 @@ class SessionPool:
         self.sessions: list[Session] = []
         self.needs_session = True  # As of the last try_assign.
 
-    def try_assign(self, call: "Progress", now: float) -> bool:
+    def try_assign(self, call: Progress, now: float) -> bool:
         self.sessions = [each for each in self.sessions if not each.is_expired]
         is_assigned = any(each.try_assign(call, now) for each in self.sessions)
         self.needs_session = (not is_assigned and len(self.sessions) < SESSIONS_MAX

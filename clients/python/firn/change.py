@@ -31,7 +31,7 @@ class Change(_Fields):
     """When a merge, add or append was written, in Unix seconds. A key that expires at or before
     that time counts as missing. This attribute is not an item of the tuple."""
 
-    def _replace(self, **fields: typing.Any) -> "Change":
+    def _replace(self, **fields: typing.Any) -> Change:
         changed = Change(*super()._replace(**fields))
         changed.write_time = self.write_time
         return changed

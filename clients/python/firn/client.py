@@ -6,7 +6,7 @@ import functools
 import os
 import typing
 from collections.abc import AsyncGenerator, Iterable, Sequence
-from typing import Unpack
+from typing import Self, Unpack
 
 from google.protobuf.message import Message
 
@@ -25,8 +25,6 @@ from firn.views import Text
 Operation = (tuple[typing.Literal["put"], Text, Text] | tuple[typing.Literal["delete"], Text]
              | kv_pb2.Operation)
 _END_OF_KEYS = b"\xff\xff\xff\xff"  # Sorts after every key.
-_Response = typing.TypeVar("_Response", bound=Message)
-_Self = typing.TypeVar("_Self", bound="Client")
 
 
 class ScanFields(typing.TypedDict, total=False):
@@ -161,7 +159,7 @@ class Client:
         self._world = world or World(GrpcTransport(self.options.tls, token), lists_members=True)
         self._caller = Caller(endpoints, self.options, self._world)
 
-    async def __aenter__(self: _Self) -> _Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *unused: object) -> None:
@@ -187,12 +185,12 @@ class Client:
         """The address of the node that calls go to. It is empty while no leader is known."""
         return self._caller.endpoints.leader
 
-    async def _call(self, answer: type[_Response], kwargs: CallOptions,
-                    **fields: object) -> _Response:
+    async def _call[Response: Message](self, answer: type[Response], kwargs: CallOptions,
+                                       **fields: object) -> Response:
         """Calls the method that responds with an `answer`."""
         name = answer.__name__.removesuffix("Response")
         response, _ = await self._caller.call(name, METHODS[name].request(**fields), **kwargs)
-        return typing.cast(_Response, response)
+        return typing.cast(Response, response)
 
     # Keys.
 
@@ -457,7 +455,7 @@ class Client:
         that is most up to date."""
         return await self._call(cluster_pb2.TransferLeadershipResponse, kwargs, node_id=node_id)
 
-    async def follow_leader(self: _Self, timeout: float | None = None) -> _Self:
+    async def follow_leader(self, timeout: float | None = None) -> Self:
         """Waits until the leader is found, and sends later calls to it. This includes calls about
         one node, such as `GetLevels`. It raises `Unavailable` after the timeout."""
         world, back_off = self._world, self.options.back_off

@@ -6,7 +6,7 @@ import functools
 import sys
 import typing
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable
-from typing import Concatenate, Unpack
+from typing import Concatenate, Self, Unpack
 
 from firn.blocking_transport import BlockingTransport, Forks
 from firn.caller import World
@@ -16,25 +16,21 @@ from firn.token_text import read_token
 from firn.v1 import kv_pb2
 from firn.waits import ThreadWaits
 
-_Arguments = typing.ParamSpec("_Arguments")
-_Result = typing.TypeVar("_Result")
-_Self = typing.TypeVar("_Self", bound="SyncClient")
 
-
-def _run(coroutine: Coroutine[typing.Any, typing.Any, _Result]) -> _Result:
+def _run[Result](coroutine: Coroutine[typing.Any, typing.Any, Result]) -> Result:
     try:
         coroutine.send(None)
     except StopIteration as stop:
-        result: _Result = stop.value
+        result: Result = stop.value
         return result
     raise AssertionError("a call of firn.SyncClient awaited something that needs an event loop")
 
 
-async def _next(items: AsyncIterator[_Result]) -> _Result | None:
+async def _next[Result](items: AsyncIterator[Result]) -> Result | None:
     return await anext(items, None)
 
 
-def _first(items: AsyncIterator[_Result]) -> _Result | None:
+def _first[Result](items: AsyncIterator[Result]) -> Result | None:
     """Hides the generators from a running event loop, which would close them when it ends."""
     hooks = sys.get_asyncgen_hooks()
     try:
@@ -44,21 +40,21 @@ def _first(items: AsyncIterator[_Result]) -> _Result | None:
         sys.set_asyncgen_hooks(*hooks)
 
 
-def _blocking(
-    method: Callable[Concatenate[Client, _Arguments], Coroutine[typing.Any, typing.Any, _Result]]
-) -> Callable[Concatenate["SyncClient", _Arguments], _Result]:
+def _blocking[**Arguments, Result](
+    method: Callable[Concatenate[Client, Arguments], Coroutine[typing.Any, typing.Any, Result]]
+) -> Callable[Concatenate[SyncClient, Arguments], Result]:
     @functools.wraps(method)
-    def call(self: "SyncClient", /, *args: typing.Any, **kwargs: typing.Any) -> _Result:
+    def call(self: SyncClient, /, *args: typing.Any, **kwargs: typing.Any) -> Result:
         return _run(method(self._client(), *args, **kwargs))
     return call
 
 
-def _iterating(
-    method: Callable[Concatenate[Client, _Arguments], AsyncIterator[_Result]]
-) -> Callable[Concatenate["SyncClient", _Arguments], Generator[_Result, None, None]]:
+def _iterating[**Arguments, Result](
+    method: Callable[Concatenate[Client, Arguments], AsyncIterator[Result]]
+) -> Callable[Concatenate[SyncClient, Arguments], Generator[Result]]:
     @functools.wraps(method)
-    def call(self: "SyncClient", /, *args: typing.Any,
-             **kwargs: typing.Any) -> Generator[_Result, None, None]:
+    def call(self: SyncClient, /, *args: typing.Any,
+             **kwargs: typing.Any) -> Generator[Result]:
         client = self._client()
         items = method(client, *args, **kwargs)  # Dropping it cancels the stream.
         item = _first(items)
@@ -85,9 +81,7 @@ class SyncClient:
     **Signals.** Ctrl-C interrupts a call, and leaves the outcome of a write unknown. A signal
     handler may use the client, but must not wait for another thread that uses the client.
 
-    **Exit.** The client works in `atexit`, and on a thread that outlives the main thread. On Python
-    3.12, `ScanStream` and backups can raise `RuntimeError` in `atexit`, because they start a
-    thread. Call them before the main thread ends.
+    **Exit.** The client works in `atexit`, and on a thread that outlives the main thread.
 
     **Forks.** In a forked child, the client opens connections and a session of its own. The child's
     calls can hang or crash if a call was in flight during the fork, or under the other conditions
@@ -126,7 +120,7 @@ class SyncClient:
             self._clients.setdefault(Forks.depth, self._new_client(self.endpoints))
         return self._clients[Forks.depth]
 
-    def __enter__(self: _Self) -> _Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *unused: object) -> None:
@@ -137,14 +131,14 @@ class SyncClient:
         """The address of the node that calls go to. It is empty while no leader is known."""
         return self._client().leader
 
-    def follow_leader(self: _Self, timeout: float | None = None) -> _Self:
+    def follow_leader(self, timeout: float | None = None) -> Self:
         """Waits until the leader is found, and sends later calls to it. This includes calls about
         one node, such as `GetLevels`."""
         _run(self._client().follow_leader(timeout))
         return self
 
     def scan(self, *, endpoint: str = "", timeout: float | None = None,
-             **scan: Unpack[ScanFields]) -> Generator[kv_pb2.KeyValue, None, None]:
+             **scan: Unpack[ScanFields]) -> Generator[kv_pb2.KeyValue]:
         """Yields the entries of a range from one snapshot, as `Client.scan` does. `timeout` applies
         to each page."""
         for entries in self._scan_pages(endpoint=endpoint, timeout=timeout, **scan):

@@ -13,7 +13,7 @@ import grpc
 from firn.options import Tls
 
 _BLOCK = re.compile(rb"-----BEGIN ([^-]+)-----[^-]+-----END \1-----")
-_Pems = list[bytes | None]
+type _Pems = list[bytes | None]
 
 
 def _check_whole(path: pathlib.Path, pem: bytes) -> None:

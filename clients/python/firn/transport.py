@@ -185,7 +185,7 @@ class GrpcTransport:
         started = time.monotonic()
         try:
             yield
-        except (grpc.RpcError, asyncio.TimeoutError, TimeoutError) as error:
+        except (grpc.RpcError, TimeoutError) as error:
             failed = (failure_of(error) if isinstance(error, grpc.RpcError)
                       else AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED, timed_out))
             self._connections.record(connection, method.path, failed, started)

@@ -7,11 +7,10 @@ compatibility, calling next() on a view turns it into one.
 import collections.abc
 import typing
 
-if typing.TYPE_CHECKING:
-    from firn._engine import Reader, Scan
+# The cluster client needs no engine. Only the stub's Scan is generic, so its uses are quoted.
+lazy from firn._engine import Reader, Scan
 
 Text = bytes | bytearray | memoryview | str
-_Item = typing.TypeVar("_Item")
 
 
 def _bytes_of(text: object) -> bytes | None:
@@ -25,20 +24,20 @@ def _frozen(bound: Text | None) -> Text | None:
     return bound if bound is None or isinstance(bound, (str, bytes)) else bytes(memoryview(bound))
 
 
-class _View(typing.Generic[_Item]):
+class _View[Item]:
     """A range of keys, whose entries a subclass reads."""
     _method = "scan"
 
-    def __init__(self, reader: "Reader", lower: Text | None = None, upper: Text | None = None,
+    def __init__(self, reader: Reader, lower: Text | None = None, upper: Text | None = None,
                  prefix: Text | None = None, reverse: bool = False) -> None:
         self._mapping = reader
         self._range = (_frozen(lower), _frozen(upper))
         self._prefix = _frozen(prefix)
         self._reverse = reverse
-        self._iterator: "Scan[_Item] | None" = None
+        self._iterator: "Scan[Item] | None" = None
 
-    def _read(self, reverse: bool) -> "Scan[_Item]":
-        read: "collections.abc.Callable[..., Scan[_Item]]" = getattr(self._mapping, self._method)
+    def _read(self, reverse: bool) -> "Scan[Item]":
+        read: "collections.abc.Callable[..., Scan[Item]]" = getattr(self._mapping, self._method)
         return read(*self._range, prefix=self._prefix, reverse=reverse)
 
     def _in_range(self, key: bytes) -> bool:
@@ -54,13 +53,13 @@ class _View(typing.Generic[_Item]):
     def __len__(self) -> int:
         return self._mapping._count(*self._range, self._prefix)  # pylint: disable=protected-access
 
-    def __iter__(self) -> "Scan[_Item]":
+    def __iter__(self) -> "Scan[Item]":
         return self._read(self._reverse) if self._iterator is None else self._iterator
 
-    def __reversed__(self) -> "Scan[_Item]":
+    def __reversed__(self) -> "Scan[Item]":
         return self._read(not self._reverse)
 
-    def __next__(self) -> _Item:
+    def __next__(self) -> Item:
         if self._iterator is None:
             self._iterator = self._read(self._reverse)
         return next(self._iterator)
@@ -97,7 +96,7 @@ class Values(_View[bytes], collections.abc.ValuesView[bytes]):
         return any(text == each for each in self._read(False))
 
 
-def are_equal(reader: "Reader", other: object) -> bool:
+def are_equal(reader: Reader, other: object) -> bool:
     """Like Mapping.__eq__, but without copying all entries into memory."""
     if reader is other:
         return True

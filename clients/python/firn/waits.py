@@ -18,8 +18,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterable
 # retries, although the nodes are not the bottleneck.
 ATTEMPTS_AT_ONCE_MAX = 1_000
 
-_Result = typing.TypeVar("_Result")
-_Work = Callable[[], Coroutine[typing.Any, typing.Any, _Result]]
+type _Work[Result] = Callable[[], Coroutine[typing.Any, typing.Any, Result]]
 
 
 class Waits(typing.Protocol):
@@ -40,11 +39,11 @@ class Waits(typing.Protocol):
     def notify(self, change: Callable[[], object]) -> None:
         """Applies a change that `until` may be waiting for."""
 
-    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
-                          timeout: float) -> _Result | None:
+    async def exclusively[Result](self, key: str, work: Callable[[], Awaitable[Result]],
+                                  timeout: float) -> Result | None:
         """Runs one `work` at a time for each key. Returns None if the wait times out."""
 
-    async def share(self, key: str, work: _Work[_Result], timeout: float) -> _Result | None:
+    async def share[Result](self, key: str, work: _Work[Result], timeout: float) -> Result | None:
         """Starts `work` unless one is running for this key, and waits for the result or exception of
         the one that runs. That continues if its waiters leave. Returns None on timeout."""
 
@@ -126,8 +125,8 @@ class LoopWaits:
         change()
         self._changed.set()
 
-    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
-                          timeout: float) -> _Result | None:
+    async def exclusively[Result](self, key: str, work: Callable[[], Awaitable[Result]],
+                                  timeout: float) -> Result | None:
         lock = self._locks[key]
         try:
             async with asyncio.timeout(timeout):
@@ -139,8 +138,8 @@ class LoopWaits:
         finally:
             lock.release()
 
-    async def share(self, key: str, work: _Work[_Result], timeout: float) -> _Result | None:
-        task: asyncio.Task[_Result] | None = self._shared.get(key)
+    async def share[Result](self, key: str, work: _Work[Result], timeout: float) -> Result | None:
+        task: asyncio.Task[Result] | None = self._shared.get(key)
         if task is None or task.done():
             task = self._shared[key] = asyncio.create_task(work())
             # asyncio would log an exception that has no waiter left.
@@ -224,8 +223,8 @@ class ThreadWaits:
             change()
             self._changed.notify_all()
 
-    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
-                          timeout: float) -> _Result | None:
+    async def exclusively[Result](self, key: str, work: Callable[[], Awaitable[Result]],
+                                  timeout: float) -> Result | None:
         lock = self._locks.setdefault(key, threading.RLock())
         try:  # Ctrl-C may arrive before the result of `acquire` is stored.
             is_held = lock.acquire(timeout=min(max(timeout, 0), threading.TIMEOUT_MAX))
@@ -236,7 +235,7 @@ class ThreadWaits:
             except RuntimeError:  # Another thread holds it.
                 pass
 
-    async def share(self, key: str, work: _Work[_Result], timeout: float) -> _Result | None:
+    async def share[Result](self, key: str, work: _Work[Result], timeout: float) -> Result | None:
         with self._lock:
             last = self._shared.get(key)
             is_running = last is not None and last.end is None and last.is_alive()
@@ -246,7 +245,7 @@ class ThreadWaits:
             return await work()
         await self.until(lambda: shared.end is not None, timeout)
         if isinstance(shared.end, StopIteration):
-            return typing.cast(_Result, shared.end.value)
+            return typing.cast(Result, shared.end.value)
         if shared.end is not None:
             raise shared.end
         return None

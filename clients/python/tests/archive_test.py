@@ -35,7 +35,7 @@ def test_reports_have_the_declared_fields(tmp_path, archive):
     span = firn.list_archive(archive)[-1]
     assert span.keys() == reports.ArchiveSpan.__annotations__.keys()
     assert span["last"].keys() == reports.ArchivePoint.__annotations__.keys()
-    assert span["last"]["sequence"] == 3 and span["last"]["time"].tzinfo == datetime.timezone.utc
+    assert span["last"]["sequence"] == 3 and span["last"]["time"].tzinfo == datetime.UTC
     assert firn.verify_archive(archive).keys() == reports.ArchiveReport.__annotations__.keys()
 
 

@@ -149,7 +149,6 @@ def test_unary_calls_start_no_thread(client: firn.SyncClient,
     assert not started
 
 
-@pytest.mark.skipif(sys.version_info[:2] == (3, 12), reason="may start no thread during exit")
 @pytest.mark.parametrize("was_used", [False, True])
 @pytest.mark.parametrize("start", [
     "atexit.register(finish)",
@@ -201,7 +200,6 @@ def test_sync_client_works_beside_a_running_loop_and_its_client(address):
         """) == "True\n"
 
 
-@pytest.mark.skipif(sys.version_info[:2] == (3, 12), reason="may start no thread during exit")
 @pytest.mark.parametrize("was_used", [False, True])
 def test_forked_children_write_in_sessions_of_their_own(client, address, was_used):
     run_program(address, f"""

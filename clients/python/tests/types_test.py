@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks the types that a user's program sees. `./dev lint` checks the package itself."""
 import ast
+import inspect
 import pathlib
+import pkgutil
 import shutil
 import subprocess
 import sys
@@ -29,7 +31,16 @@ def test_a_users_program_checks_and_its_wrong_calls_are_refused(tmp_path, monkey
     shutil.copytree(pathlib.Path(kv_pb2.__file__).parent, installed / "v1")
     monkeypatch.setenv("PYTHONPATH", str(installed.parent))
     monkeypatch.chdir(tmp_path)
-    run("mypy", "--strict", "--enable-incomplete-feature=Unpack", str(USER_PROGRAM))
+    run("mypy", "--strict", str(USER_PROGRAM))
+
+
+@pytest.mark.parametrize("name", [
+    "aio", "aio.Batch", "aio.ChangeStream", "aio.Database", "aio.Scan", "aio.Snapshot",
+    "aio.Transaction", "views.Keys", "Change", "Client", "SyncClient"])
+def test_signatures_can_be_inspected(name):
+    """That evaluates the annotations, so an unquoted one cannot name what only a stub defines."""
+    functions = inspect.getmembers(pkgutil.resolve_name(f"firn.{name}"), inspect.isfunction)
+    assert [inspect.signature(function) for _, function in functions]
 
 
 def test_overrides_are_the_fields_of_options():

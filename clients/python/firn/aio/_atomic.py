@@ -6,24 +6,20 @@ import contextvars
 import gc
 import inspect
 import types
-import typing
 from collections.abc import Awaitable, Callable
 
 from firn import _engine, errors
+from firn._arguments import _Durability, _Time
 from firn._engine import _Operations
 from firn.aio._driver import Driver
 from firn.aio._reader import Reader, check_keyspace
 from firn.aio._refusals import PICKLE, WITH, refuses
 from firn.views import Text
 
-if typing.TYPE_CHECKING:
-    from firn._engine import _Durability, _Time
-    from firn.aio._database import Database
-
-_Result = typing.TypeVar("_Result")
+lazy from firn.aio._database import Database  # It imports this module.
 
 # The native loop reads it for each call, so that a body never waits for its own hold.
-RUNNING_BODY: "contextvars.ContextVar[_engine._Body]" = contextvars.ContextVar("firn.aio body")
+RUNNING_BODY: contextvars.ContextVar[_engine._Body] = contextvars.ContextVar("firn.aio body")
 
 
 @refuses(enter=WITH, exit=WITH, reduce=PICKLE)
@@ -34,7 +30,7 @@ class Batch:
     It behaves like `firn.Batch`. Only `commit` needs `await`.
     """
 
-    def __init__(self, writer: "Database", batch: _engine.Batch) -> None:
+    def __init__(self, writer: Database, batch: _engine.Batch) -> None:
         self._writer = writer
         self._batch = batch
 
@@ -47,7 +43,7 @@ class Batch:
     def __len__(self) -> int:
         return len(self._batch)
 
-    def put(self, key: Text, value: Text, *, expire_after: "_Time | None" = None) -> None:
+    def put(self, key: Text, value: Text, *, expire_after: _Time | None = None) -> None:
         """Adds a write of `value` under `key`. `expire_after` counts from this call."""
         self._batch.put(key, value, expire_after=expire_after)
 
@@ -59,20 +55,20 @@ class Batch:
         """Adds a delete of the keys from `lower` up to, but excluding, `upper`."""
         self._batch.delete_range(lower, upper)
 
-    def add(self, key: Text, number: int, *, expire_after: "_Time | None" = None) -> None:
+    def add(self, key: Text, number: int, *, expire_after: _Time | None = None) -> None:
         """Makes the commit add `number` to the value of `key`."""
         self._batch.add(key, number, expire_after=expire_after)
 
-    def append(self, key: Text, bytes: Text, *, expire_after: "_Time | None" = None) -> None:
+    def append(self, key: Text, bytes: Text, *, expire_after: _Time | None = None) -> None:
         """Makes the commit append `bytes` to the value of `key`."""
         self._batch.append(key, bytes, expire_after=expire_after)
 
-    def keyspace(self, keyspace: "Database") -> "Batch":
+    def keyspace(self, keyspace: Database) -> Batch:
         """Returns a view of this batch that writes to `keyspace`."""
         check_keyspace(keyspace)
         return Batch(self._writer, self._batch.keyspace(keyspace._blocking))
 
-    async def commit(self, *, durability: "_Durability | None" = None) -> None:
+    async def commit(self, *, durability: _Durability | None = None) -> None:
         """Applies the writes atomically, and empties the batch.
 
         If `commit` raises or is cancelled, the batch keeps the writes until you call `commit` again
@@ -89,7 +85,7 @@ class Batch:
         """Empties the batch without writing anything."""
         self._batch.discard()
 
-    async def __aenter__(self) -> "Batch":
+    async def __aenter__(self) -> Batch:
         self._batch.__enter__()
         return self
 
@@ -111,7 +107,7 @@ class Transaction(Reader):
     scans here, and not live views. Finish a scan before the transaction ends, because it then
     raises `firn.Closed` instead of fetching more entries.
     """
-    _source: "_engine._Transaction"
+    _source: _engine._Transaction
 
     def __setitem__(self, key: Text, value: Text) -> None:
         self.put(key, value)
@@ -119,7 +115,7 @@ class Transaction(Reader):
     def __delitem__(self, key: Text) -> None:
         self.delete(key)
 
-    def put(self, key: Text, value: Text, *, expire_after: "_Time | None" = None) -> None:
+    def put(self, key: Text, value: Text, *, expire_after: _Time | None = None) -> None:
         """Stores `value` under `key` at the commit. `expire_after` counts from the commit."""
         self._source.collect(_Operations.put(key, value), expire_after)
 
@@ -131,20 +127,20 @@ class Transaction(Reader):
         """Deletes the keys from `lower` up to, but excluding, `upper` at the commit."""
         self._source.collect(_Operations.delete_range(lower, upper), None)
 
-    def add(self, key: Text, number: int, *, expire_after: "_Time | None" = None) -> None:
+    def add(self, key: Text, number: int, *, expire_after: _Time | None = None) -> None:
         """Adds `number` to the value of `key`. It reads nothing, so it causes no conflict."""
         self._source.collect(_Operations.add(key, number), expire_after)
 
-    def append(self, key: Text, bytes: Text, *, expire_after: "_Time | None" = None) -> None:
+    def append(self, key: Text, bytes: Text, *, expire_after: _Time | None = None) -> None:
         """Appends `bytes` to the value of `key`. It reads nothing, so it causes no conflict."""
         self._source.collect(_Operations.append(key, bytes), expire_after)
 
-    def keyspace(self, keyspace: "Database") -> "Transaction":
+    def keyspace(self, keyspace: Database) -> Transaction:
         """Returns a view of this transaction that reads and writes `keyspace`."""
         check_keyspace(keyspace)
         return Transaction(self._owner, self._driver, self._source.view(keyspace._source))
 
-    async def commit(self, *, durability: "_Durability | None" = None) -> None:
+    async def commit(self, *, durability: _Durability | None = None) -> None:
         """Applies the writes atomically. It raises `firn.Conflict`, and writes nothing, if another
         writer has changed data that the transaction read. The transaction ends in any case."""
         await self._driver.write(self._source.commit, durability)
@@ -153,7 +149,7 @@ class Transaction(Reader):
         """Ends the transaction without writing anything."""
         self._source.discard()
 
-    async def __aenter__(self) -> "Transaction":
+    async def __aenter__(self) -> Transaction:
         self._source.enter()
         return self
 
@@ -174,8 +170,9 @@ def _check_body_has_run(result: object) -> None:
             "doing its work, so nothing was written: await that work before the function returns")
 
 
-async def _run_body(body: Callable[[Transaction], Awaitable[_Result]], transaction: Transaction,
-                    running: "_engine._Body") -> tuple[_Result, bool]:
+async def _run_body[Result](body: Callable[[Transaction], Awaitable[Result]],
+                            transaction: Transaction, running: _engine._Body
+                            ) -> tuple[Result, bool]:
     """Returns the body's result, and whether to commit. The transaction ends for the program."""
     transaction._source.enter()  # The body is the outer block.
     token = RUNNING_BODY.set(running)
@@ -195,7 +192,7 @@ async def _run_body(body: Callable[[Transaction], Awaitable[_Result]], transacti
             RUNNING_BODY.reset(token)
 
 
-async def _has_read_stale_data(driver: Driver, attempts: "_engine._Attempts",
+async def _has_read_stale_data(driver: Driver, attempts: _engine._Attempts,
                                transaction: Transaction) -> bool:
     """Ends an attempt on a mirror that `transact` does not commit."""
     if transaction._source.has_begun_commit():
@@ -203,8 +200,8 @@ async def _has_read_stale_data(driver: Driver, attempts: "_engine._Attempts",
     return bool(await driver.call(attempts.fail))
 
 
-async def transact(database: "Database", body: Callable[[Transaction], Awaitable[_Result]],
-                   durability: "_Durability | None") -> _Result:
+async def transact[Result](database: Database, body: Callable[[Transaction], Awaitable[Result]],
+                           durability: _Durability | None) -> Result:
     """The native attempts decide when the body runs again, and which keys it then holds."""
     driver = database._driver
     driver.check_usable()

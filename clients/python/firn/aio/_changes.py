@@ -14,7 +14,7 @@ class _Prefetcher:
     """The state of a stream. A cancelled call refers to it until that call has ended, so it must
     not keep the database open."""
 
-    def __init__(self, driver: Driver, feed: "_engine._ChangeFeed", sequence: int) -> None:
+    def __init__(self, driver: Driver, feed: _engine._ChangeFeed, sequence: int) -> None:
         self.sequence = sequence
         self.fetched: collections.deque[Change] = collections.deque()
         self._fetched_sequence = sequence  # The resume point once `fetched` is empty.
@@ -92,7 +92,7 @@ class ChangeStream(AsyncIterator[Change]):
     loses no change.
     """
 
-    def __init__(self, owner: object, driver: Driver, feed: "_engine._ChangeFeed",
+    def __init__(self, owner: object, driver: Driver, feed: _engine._ChangeFeed,
                  sequence: int) -> None:
         self._owner = owner  # It keeps the database open.
         self._prefetcher = _Prefetcher(driver, feed, sequence)
@@ -103,7 +103,7 @@ class ChangeStream(AsyncIterator[Change]):
         `firn.ChangeStream.sequence`."""
         return self._prefetcher.sequence
 
-    def __aiter__(self) -> "ChangeStream":
+    def __aiter__(self) -> ChangeStream:
         return self
 
     async def __anext__(self) -> Change:
@@ -116,7 +116,7 @@ class ChangeStream(AsyncIterator[Change]):
         all later steps. The end of an `async with` block does the same."""
         self._prefetcher.close()
 
-    async def __aenter__(self) -> "ChangeStream":
+    async def __aenter__(self) -> ChangeStream:
         return self
 
     async def __aexit__(self, *exception: object) -> None:

@@ -8,6 +8,7 @@ from collections.abc import AsyncIterable, Awaitable, Callable, Coroutine, Itera
 from typing import Any, Concatenate
 
 from firn import _engine
+from firn._arguments import _Compression, _Durability, _Path, _Time
 from firn._engine import _Operations
 from firn.aio import _atomic
 from firn.aio._atomic import Batch, Transaction
@@ -16,19 +17,14 @@ from firn.aio._driver import Driver
 from firn.aio._opening import Opening
 from firn.aio._reader import Reader, Snapshot
 from firn.aio._refusals import refuses
+from firn.reports import MirrorStatus
 from firn.views import Text
 
 if typing.TYPE_CHECKING:
     from _typeshed import SupportsKeysAndGetItem
 
-    from firn._engine import _Compression, _Durability, _Path, _Time
-    from firn.reports import MirrorStatus
-
-_Arguments = typing.ParamSpec("_Arguments")
-_Key = typing.TypeVar("_Key", bound=Text)  # A Mapping is invariant in its keys.
-_Result = typing.TypeVar("_Result")
-_Pair = tuple[Text, Text]
-_Verdict = typing.Literal["applied", "never applied", "forgotten"]
+type _Pair = tuple[Text, Text]
+type _Verdict = typing.Literal["applied", "never applied", "forgotten"]
 _UNSET: Any = object()
 
 
@@ -42,11 +38,12 @@ class _Owner:
         self._driver.drop()
 
 
-def _in_thread(method: Callable[Concatenate[_engine.Database, _Arguments], _Result]
-               ) -> Callable[Concatenate["Database", _Arguments], Coroutine[Any, Any, _Result]]:
+def _in_thread[**Arguments, Result](
+    method: Callable[Concatenate[_engine.Database, Arguments], Result]
+) -> Callable[Concatenate[Database, Arguments], Coroutine[Any, Any, Result]]:
     """For a call about a directory's files, which never waits for a cluster or a hold."""
-    async def call(self: "Database", /, *arguments: _Arguments.args,
-                   **named: _Arguments.kwargs) -> _Result:
+    async def call(self: Database, /, *arguments: Arguments.args,
+                   **named: Arguments.kwargs) -> Result:
         self._driver.check_usable()
         return await asyncio.to_thread(lambda: method(self._blocking, *arguments, **named))
 
@@ -87,7 +84,7 @@ class Database(Reader):
     def __repr__(self) -> str:
         return repr(self._blocking).replace("firn.", "firn.aio.", 1)
 
-    async def __aenter__(self) -> "Database":
+    async def __aenter__(self) -> Database:
         return self
 
     async def __aexit__(self, *exception: object) -> None:
@@ -110,32 +107,32 @@ class Database(Reader):
         elif self._source.is_open() and not self._driver.is_closing():
             await self._driver.write(self._source.close_keyspace)
 
-    def _write(self, operations: _Operations, durability: "_Durability | None" = None,
-               expire_after: "_Time | None" = None) -> Awaitable[None]:
+    def _write(self, operations: _Operations, durability: _Durability | None = None,
+               expire_after: _Time | None = None) -> Awaitable[None]:
         return self._driver.write(self._source.write, operations, durability, expire_after)
 
-    async def put(self, key: Text, value: Text, *, durability: "_Durability | None" = None,
-                  expire_after: "_Time | None" = None) -> None:
+    async def put(self, key: Text, value: Text, *, durability: _Durability | None = None,
+                  expire_after: _Time | None = None) -> None:
         """Stores `value` under `key`."""
         await self._write(_Operations.put(key, value), durability, expire_after)
 
-    async def delete(self, key: Text, *, durability: "_Durability | None" = None) -> None:
+    async def delete(self, key: Text, *, durability: _Durability | None = None) -> None:
         """Deletes `key`. Deleting a missing key is not an error."""
         await self._write(_Operations.delete(key), durability)
 
     async def delete_range(self, lower: Text, upper: Text | None, *,
-                           durability: "_Durability | None" = None) -> None:
+                           durability: _Durability | None = None) -> None:
         """Deletes the keys from `lower` up to, but excluding, `upper`, at the cost of one write.
         With `upper=None`, it deletes through the last key."""
         await self._write(_Operations.delete_range(lower, upper), durability)
 
-    async def add(self, key: Text, number: int, *, durability: "_Durability | None" = None,
-                  expire_after: "_Time | None" = None) -> None:
+    async def add(self, key: Text, number: int, *, durability: _Durability | None = None,
+                  expire_after: _Time | None = None) -> None:
         """Adds `number` to a value that is stored as decimal text, without reading the value."""
         await self._write(_Operations.add(key, number), durability, expire_after)
 
-    async def append(self, key: Text, bytes: Text, *, durability: "_Durability | None" = None,
-                     expire_after: "_Time | None" = None) -> None:
+    async def append(self, key: Text, bytes: Text, *, durability: _Durability | None = None,
+                     expire_after: _Time | None = None) -> None:
         """Appends `bytes` to the value of `key`, without reading the value."""
         await self._write(_Operations.append(key, bytes), durability, expire_after)
 
@@ -143,9 +140,9 @@ class Database(Reader):
     async def update(self, entries: "SupportsKeysAndGetItem[Text, Text]", /,
                      **named: Text) -> None: ...
 
-    @typing.overload
-    async def update(self, entries: "SupportsKeysAndGetItem[_Key, Text]", /,
-                     **named: Text) -> None: ...
+    @typing.overload  # A Mapping is invariant in its keys.
+    async def update[Key: Text](self, entries: "SupportsKeysAndGetItem[Key, Text]", /,
+                                **named: Text) -> None: ...
 
     @typing.overload
     async def update(self, entries: Iterable[_Pair] | AsyncIterable[_Pair] | Reader = (), /,
@@ -168,7 +165,7 @@ class Database(Reader):
     async def pop(self, key: Text) -> bytes: ...
 
     @typing.overload
-    async def pop(self, key: Text, default: _Result) -> bytes | _Result: ...
+    async def pop[Result](self, key: Text, default: Result) -> bytes | Result: ...
 
     async def pop(self, key: Text, default: object = _UNSET) -> object:
         """Atomically deletes `key` and returns its value. For a missing key, it returns `default`
@@ -216,8 +213,8 @@ class Database(Reader):
             return Transaction(self._owner, self._driver, source)
         return Opening(begin(), "Database.transaction")
 
-    async def transact(self, body: Callable[[Transaction], Awaitable[_Result]], *,
-                       durability: "_Durability | None" = None) -> _Result:
+    async def transact[Result](self, body: Callable[[Transaction], Awaitable[Result]], *,
+                               durability: _Durability | None = None) -> Result:
         """Awaits `body` with a transaction, commits the transaction, and returns the result of
         `body`. Define `body` with `async def`. If it raises or is cancelled, nothing is written.
 
@@ -234,14 +231,14 @@ class Database(Reader):
         return verdict
 
     def changes_since(self, sequence: int = 0, *, prefix: Text | None = None,
-                      wait: "_Time | None" = None) -> ChangeStream:
+                      wait: _Time | None = None) -> ChangeStream:
         """Returns the writes after `sequence` for `async for`. See `firn.Database.changes_since`.
         An invalid argument raises at once. Other errors come from the steps of the stream."""
         feed = self._source.changes_since(sequence, prefix, wait)
         return ChangeStream(self._owner, self._driver, feed, sequence)
 
-    async def keyspace(self, name: str, *, compression: "_Compression | None" = _UNSET,
-                       expire_after: "_Time | None" = _UNSET) -> "Database":
+    async def keyspace(self, name: str, *, compression: _Compression | None = _UNSET,
+                       expire_after: _Time | None = _UNSET) -> Database:
         """Returns the keyspace with this name, which is a separate set of keys. A missing keyspace
         is created. See `firn.Database.keyspace` for the options."""
         options = {"compression": compression, "expire_after": expire_after}
@@ -267,7 +264,7 @@ class Database(Reader):
         and `entries`."""
         return dict(await self._driver.call(self._source.estimate, lower, upper))
 
-    async def mirror_status(self) -> "MirrorStatus | None":
+    async def mirror_status(self) -> MirrorStatus | None:
         """Returns the state of the mirror, or `None` without one. It never waits. See
         `firn.Database.mirror_status`."""
         self._driver.check_usable()
@@ -288,8 +285,7 @@ class Database(Reader):
     verify = _in_thread(_engine.Database.verify)
 
 
-async def _open(directory: "_Path", archive: "_Path | None",
-                options: dict[str, object]) -> Database:
+async def _open(directory: _Path, archive: _Path | None, options: dict[str, object]) -> Database:
     driver = Driver(_engine._Loop(_atomic.RUNNING_BODY, directory, archive, options))
     try:
         await driver.await_dropped()
@@ -307,13 +303,14 @@ async def _open(directory: "_Path", archive: "_Path | None",
     return database
 
 
-def _with_parameters_of(_: Callable[_Arguments, object]
-                        ) -> Callable[[Callable[..., _Result]], Callable[_Arguments, _Result]]:
+def _with_parameters_of[**Arguments](
+    _: Callable[Arguments, object]
+) -> Callable[[Callable[..., Opening[Database]]], Callable[Arguments, Opening[Database]]]:
     return lambda function: function
 
 
 @_with_parameters_of(_engine.open)
-def open(directory: "_Path", *, archive: "_Path | None" = None,
+def open(directory: _Path, *, archive: _Path | None = None,
          **options: object) -> Opening[Database]:
     """Opens the database in a directory, or the cluster at a URL such as `"firn://db1,db2,db3"`.
     Await this call, or use it in `async with`. It takes the arguments of `firn.open`."""

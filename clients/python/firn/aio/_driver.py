@@ -11,25 +11,23 @@ import contextlib
 import threading
 import weakref
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, ParamSpec
+from typing import Any
 
 from firn import _engine, errors
 from firn.aio._turn_budget import TurnBudget
-
-_Arguments = ParamSpec("_Arguments")
 
 # A close gives up on a cluster's writes once none has succeeded for this many seconds.
 CLOSE_PATIENCE = 0.5
 
 # The drivers whose handles were dropped. A finalizer may add one at any time.
-_dropped: "set[weakref.ref[Driver]]" = set()
+_dropped: set[weakref.ref[Driver]] = set()
 
 
 def _closed() -> errors.Closed:
     return errors.Closed("the database was closed")
 
 
-def _dropped_at(location: bytes) -> "list[Driver]":
+def _dropped_at(location: bytes) -> list[Driver]:
     drivers = (reference() for reference in _dropped.copy())
     return [each for each in drivers if each is not None and each.native.location() == location]
 
@@ -41,7 +39,7 @@ def finish_dropped(location: bytes) -> None:
 
 
 class Driver:
-    def __init__(self, native: "_engine._Loop") -> None:
+    def __init__(self, native: _engine._Loop) -> None:
         self.native = native
         self._event_loop = asyncio.get_running_loop()
         self.turn_budget = TurnBudget(self._event_loop)
@@ -58,8 +56,8 @@ class Driver:
         self._is_closed = False
         self._event_loop.add_reader(native.descriptor(), self._run_due)
 
-    async def call(self, start: Callable[_Arguments, int], *arguments: _Arguments.args,
-                   **named: _Arguments.kwargs) -> Any:
+    async def call[**Arguments](self, start: Callable[Arguments, int],
+                                *arguments: Arguments.args, **named: Arguments.kwargs) -> Any:
         """Starts a native call, and returns its outcome. A close cancels it."""
         if self._is_closing or asyncio.get_running_loop() is not self._event_loop:
             self._admit()
@@ -73,8 +71,8 @@ class Driver:
                 self.native.cancel(call)
             raise
 
-    def write(self, start: Callable[_Arguments, int], *arguments: _Arguments.args,
-              **named: _Arguments.kwargs) -> Awaitable[Any]:
+    def write[**Arguments](self, start: Callable[Arguments, int], *arguments: Arguments.args,
+                           **named: Arguments.kwargs) -> Awaitable[Any]:
         """Like `call`, but a close waits for it."""
         def start_write() -> int:
             call = start(*arguments, **named)

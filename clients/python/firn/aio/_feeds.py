@@ -3,18 +3,16 @@
 import collections
 import copy
 from collections.abc import AsyncIterator, Callable
-from typing import TypeVar
 
 from firn import _engine, errors
 from firn.aio._driver import Driver
 from firn.aio._refusals import FOR, PICKLE, refuses
 
-_Yielded = TypeVar("_Yielded")
-_Row = tuple[bytes, bytes, float | None]
+type _Row = tuple[bytes, bytes, float | None]
 
 
 @refuses(iter=FOR, reduce=PICKLE)
-class Scan(AsyncIterator[_Yielded]):
+class Scan[Yielded](AsyncIterator[Yielded]):
     """An asynchronous iterator over one state of the data.
 
     In a directory, it is the state at the creation of the scan. On a cluster, it is the state at
@@ -22,11 +20,11 @@ class Scan(AsyncIterator[_Yielded]):
     error again.
     """
 
-    def __init__(self, owner: object, driver: Driver, feed: "_engine._Feed",
-                 pick: Callable[[_Row], _Yielded]) -> None:
+    def __init__(self, owner: object, driver: Driver, feed: _engine._Feed,
+                 pick: Callable[[_Row], Yielded]) -> None:
         self._owner = owner  # It keeps the database open.
         self._driver = driver
-        self._feed: "_engine._Feed | None" = feed
+        self._feed: _engine._Feed | None = feed
         self._fetched: collections.deque[_Row] = collections.deque()
         self._pick = pick
         self._expires: float | None = None
@@ -38,10 +36,10 @@ class Scan(AsyncIterator[_Yielded]):
         entry never expires."""
         return self._expires
 
-    def __aiter__(self) -> "Scan[_Yielded]":
+    def __aiter__(self) -> Scan[Yielded]:
         return self
 
-    async def __anext__(self) -> _Yielded:
+    async def __anext__(self) -> Yielded:
         if not self._fetched:
             await self._refill()
         row = self._fetched.popleft()

@@ -3,17 +3,15 @@
 import types
 from collections.abc import Coroutine, Generator
 from contextlib import AbstractAsyncContextManager
-from typing import TYPE_CHECKING, Any, TypeVar
-
-_Opened = TypeVar("_Opened", bound=AbstractAsyncContextManager[Any])
+from typing import TYPE_CHECKING, Any
 
 
-class Opening(Coroutine[Any, Any, _Opened]):
+class Opening[Opened: AbstractAsyncContextManager[Any]](Coroutine[Any, Any, Opened]):
     """Await it, or use it in `async with`."""
 
-    def __init__(self, coroutine: Coroutine[Any, Any, _Opened], name: str) -> None:
+    def __init__(self, coroutine: Coroutine[Any, Any, Opened], name: str) -> None:
         self._coroutine = coroutine
-        self._opened: _Opened
+        self._opened: Opened
         self.__qualname__ = name  # Python shows it for a task, and for a forgotten await.
         setattr(coroutine, "__qualname__", name)
 
@@ -26,10 +24,10 @@ class Opening(Coroutine[Any, Any, _Opened]):
     def close(self) -> None:
         self._coroutine.close()
 
-    def __await__(self) -> Generator[Any, None, _Opened]:
+    def __await__(self) -> Generator[Any, None, Opened]:
         return self._coroutine.__await__()
 
-    async def __aenter__(self) -> _Opened:
+    async def __aenter__(self) -> Opened:
         self._opened = await self._coroutine
         await self._opened.__aenter__()
         return self._opened

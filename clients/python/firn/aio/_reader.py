@@ -11,10 +11,8 @@ from firn.aio._feeds import Scan
 from firn.aio._refusals import FOR, PICKLE, WITH, refuses
 from firn.views import Text
 
-if typing.TYPE_CHECKING:
-    from firn.aio._database import Database
+lazy from firn.aio._database import Database  # It imports this module.
 
-_Default = typing.TypeVar("_Default")
 _ENTRY, _KEY, _VALUE = operator.itemgetter(0, 1), operator.itemgetter(0), operator.itemgetter(1)
 
 
@@ -30,7 +28,7 @@ class Reader:
     `async for` yields its keys.
     """
 
-    def __init__(self, owner: object, driver: Driver, source: "_engine._Source") -> None:
+    def __init__(self, owner: object, driver: Driver, source: _engine._Source) -> None:
         self._owner = owner  # It keeps the database open.
         self._driver = driver
         self._source = source
@@ -46,7 +44,7 @@ class Reader:
     async def get(self, key: Text, default: None = None) -> bytes | None: ...
 
     @typing.overload
-    async def get(self, key: Text, default: _Default) -> bytes | _Default: ...
+    async def get[Default](self, key: Text, default: Default) -> bytes | Default: ...
 
     async def get(self, key: Text, default: object = None) -> object:
         """Returns the value of `key`, or `default` if the key is missing.
@@ -106,7 +104,7 @@ class Reader:
                     self._source.scan(lower, upper, prefix, reverse, True), _VALUE)
 
 
-def check_keyspace(keyspace: "Database") -> None:
+def check_keyspace(keyspace: Database) -> None:
     """A program may pass a name, a blocking database, or a coroutine that it has not awaited."""
     if not isinstance(keyspace, Reader) or not hasattr(keyspace, "_blocking"):
         raise TypeError("pass the result of 'await database.keyspace(name)', not a "
@@ -118,7 +116,7 @@ class Snapshot(Reader):
 
     Close a snapshot soon, because it keeps old values on the disk.
     """
-    _source: "_engine._Snapshot"
+    _source: _engine._Snapshot
 
     @property
     def sequence(self) -> int:
@@ -126,7 +124,7 @@ class Snapshot(Reader):
         to get the later writes."""
         return self._source.sequence()
 
-    def keyspace(self, keyspace: "Database") -> "Snapshot":
+    def keyspace(self, keyspace: Database) -> Snapshot:
         """Returns a view of this snapshot that reads from `keyspace`."""
         check_keyspace(keyspace)
         return Snapshot(self._owner, self._driver, self._source.view(keyspace._source))
@@ -135,7 +133,7 @@ class Snapshot(Reader):
         """Releases the snapshot. The end of an `async with` block does the same."""
         self._source.close()
 
-    async def __aenter__(self) -> "Snapshot":
+    async def __aenter__(self) -> Snapshot:
         self._source.enter()
         return self
 

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Errors with advice, for the syntax that only a blocking handle supports."""
 from collections.abc import Callable
-from typing import NoReturn, TypeVar
-
-_Class = TypeVar("_Class", bound=type)
+from typing import NoReturn
 
 
 def _refusal(text: str) -> Callable[..., NoReturn]:
@@ -12,10 +10,10 @@ def _refusal(text: str) -> Callable[..., NoReturn]:
     return refuse
 
 
-def refuses(**texts: str) -> Callable[[_Class], _Class]:
+def refuses[Class: type](**texts: str) -> Callable[[Class], Class]:
     """Makes each special method raise TypeError. Type checkers do not see these methods, so they
     report the mistake too."""
-    def add(kind: _Class) -> _Class:
+    def add(kind: Class) -> Class:
         for name, text in texts.items():
             setattr(kind, f"__{name}__", _refusal(text))
         return kind
