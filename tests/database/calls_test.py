@@ -162,7 +162,7 @@ def messages_in(message):
     yield message
     for field, value in message.ListFields():
         if field.message_type:
-            for inner in value if field.label == field.LABEL_REPEATED else [value]:
+            for inner in value if field.is_repeated else [value]:
                 yield from messages_in(inner)
 
 
