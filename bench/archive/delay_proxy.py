@@ -18,7 +18,6 @@ import time
 
 DISCARD_BYTES_MIN = 256 << 10
 CHUNK_BYTES = 1 << 20
-splice = getattr(os, "splice")  # The stubs of Debian's mypy lack it.
 counts: collections.Counter[str] = collections.Counter()
 
 
@@ -26,10 +25,10 @@ def forward(source: socket.socket, target: socket.socket, length: int) -> None:
     """Moves `length` bytes, or all until the end, without copying them into this process."""
     reader, writer = os.pipe()
     with open(reader, "rb"), open(writer, "wb"), contextlib.suppress(OSError):
-        while length > 0 and (count := splice(source.fileno(), writer, min(length, CHUNK_BYTES))):
+        while length > 0 and (count := os.splice(source.fileno(), writer, min(length, CHUNK_BYTES))):
             length -= count
             while count:
-                count -= splice(reader, target.fileno(), count)
+                count -= os.splice(reader, target.fileno(), count)
 
 
 def forward_answers(server: socket.socket, client: socket.socket) -> None:

@@ -16,7 +16,7 @@ import signal
 import subprocess
 import tempfile
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import pki
 from comparisons import Setup
@@ -28,8 +28,6 @@ from waiting import SECONDS_MAX, until
 from zones import NETWORK, Loopback
 
 LEADER_LEASE = "100ms"
-
-SomeServer = TypeVar("SomeServer", bound=Server)
 
 
 def read_page(address: str, path: str) -> str:
@@ -74,7 +72,7 @@ class Cluster(contextlib.ExitStack, abc.ABC):
     def wire_address(self) -> str:
         return f"{self.protocol} {self.port} {self.replicas_awaited} {self.setup.has_tls:d}"
 
-    def add_server(self, kind: type[SomeServer]) -> SomeServer:
+    def add_server[SomeServer: Server](self, kind: type[SomeServer]) -> SomeServer:
         """Each node has the zone of its index."""
         folder = None
         if self._folder:

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# install.sh [FOLDER] installs the rivals of measure.py and their clients. Needs micromamba, npm and Go 1.26.
+# install.sh [FOLDER] installs the rivals of measure.py and their clients. Needs micromamba, npm, Go 1.27 and Python 3.15.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 folder=$(realpath -m "${1:-$here/../../build/rivals}")
@@ -12,11 +12,11 @@ folder=$(realpath -m "${1:-$here/../../build/rivals}")
   micromamba create -y -p "$folder/redis" -c conda-forge redis-server=8.8.0 >/dev/null
 ln -sf ../redis/bin/redis-server "$folder/bin/redis-8-server"
 ln -sf ../redis/bin/redis-cli "$folder/bin/redis-8-cli"
-/usr/bin/python3 -m pip install --quiet --upgrade --target "$folder/python" redis==8.2.1 hiredis==3.5.0 \
+python3 -m pip install --quiet --upgrade --target "$folder/python" redis==8.2.1 hiredis==3.5.0 \
   'psycopg[binary]==3.3.11'
 npm install --silent --prefix "$folder/node" --ignore-scripts --no-audit --no-fund ioredis@6.2.0 \
-  quadstore@15.4.1 rdf-data-factory@2.0.2
+  quadstore@15.4.1 rdf-data-factory@2.1.0
 # Debian and conda-forge have only etcd 3.4. Without loads, this script just builds the current one.
-/usr/bin/python3 "$here/../requests/measure.py" firn --folder "$folder/requests" --loads >/dev/null
+python3 "$here/../requests/measure.py" firn --folder "$folder/requests" --loads >/dev/null
 ln -sf ../requests/etcd "$folder/bin/etcd"
 go build -C "$here/go" -buildvcs=false -o "$folder/bin/firn-bench-go"

@@ -38,7 +38,7 @@ class Report:
     own_figures: Figures = dataclasses.field(default_factory=dict)  # A run has the slices' means.
 
     @staticmethod
-    def sum_of(slices: Sequence["Report"]) -> "Report":
+    def sum_of(slices: Sequence[Report]) -> Report:
         cpu = [each.cpu_seconds for each in slices if each.cpu_seconds]
         return Report(sum(each.seconds for each in slices), sum(each.attempts for each in slices),
                       list(map(sum, zip(*(each.operations for each in slices)))),

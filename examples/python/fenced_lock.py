@@ -70,7 +70,7 @@ class Lock:
         with surviving_outages(self._name):
             self._db.transact(body)
 
-    def __enter__(self) -> "Lock":
+    def __enter__(self) -> Lock:
         return self
 
     def __exit__(self, *exception: object) -> None:

@@ -34,7 +34,7 @@ class Rounds:
             what = self._random.choice(list(MISFORTUNES))
             self.told.append(f"node {self._cluster.nodes.index(node) + 1} {what}")
             MISFORTUNES[what](node)
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(workload.await_writes(WRITES), ROUND_SECONDS_MAX)
         await heal(self._net, struck)
         self.told.append("healed")

@@ -47,7 +47,7 @@ def run_tool(*words: object) -> subprocess.CompletedProcess[str]:
 class Host(Server):
     """One member. Its flags name the members in `listed`."""
 
-    def __init__(self, site: "Site", name: str) -> None:
+    def __init__(self, site: Site, name: str) -> None:
         super().__init__()
         self.site, self.name, self.listed = site, name, [self]
         self.data = self.directory / "data"
@@ -71,7 +71,7 @@ class Host(Server):
                 f"--initial-advertise-peer-urls={self.url}",
                 "--initial-cluster=" + ",".join(f"{one.name}={one.url}" for one in self.listed)]
 
-    def _start(self, program: pathlib.Path, flags: Sequence[str]) -> "Host":
+    def _start(self, program: pathlib.Path, flags: Sequence[str]) -> Host:
         assert not self.is_running
         self.clear_log()
         self.launch([program, *self.identity_flags(), f"--listen-peer-urls={self.url}",
@@ -80,16 +80,16 @@ class Host(Server):
                      "--heartbeat-interval=30", "--election-timeout=300", *self._tls, *flags])
         return self
 
-    def etcd(self, *flags: str) -> "Host":
+    def etcd(self, *flags: str) -> Host:
         if self._tls:  # Connections over loopback come from 127.0.0.1.
             prefix = "" if has_etcdutl() else "experimental-"
             flags = (*flags, f"--{prefix}peer-skip-client-san-verification")
         return self._start(etcd_folder() / "etcd", flags)
 
-    def firn(self, *flags: str) -> "Host":
+    def firn(self, *flags: str) -> Host:
         return self._start(self.directory / "etcd", flags)
 
-    def ready(self) -> "Host":
+    def ready(self) -> Host:
         self.await_log("ready to serve client requests")
         self.await_answer()
         return self
@@ -132,7 +132,7 @@ class Host(Server):
         listed = self.call("Cluster/MemberList")["members"]
         return {member["peerURLs"][0]: member for member in listed}
 
-    def add(self, other: "Host", *flags: str) -> None:
+    def add(self, other: Host, *flags: str) -> None:
         """Announces a member, and gives it the flags that etcdctl prints."""
         until(lambda: self.try_ctl("member", "add", other.name, f"--peer-urls={other.url}",
                                    *flags).returncode == 0, "member add", self)

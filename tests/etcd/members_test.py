@@ -33,7 +33,7 @@ class Member(FirnServer):
             self._tls |= {f"tls_{part}": self._tls[f"peer_tls_{part}"]
                           for part in ("certificate", "key")}
 
-    def start(self, members: list["Member"], state: str = "new", **more: object) -> "Member":
+    def start(self, members: list[Member], state: str = "new", **more: object) -> Member:
         self.serve({"advertise": self.site.new_address(),
                     "etcd_listen": "127.0.0.1:0", "memory": "64MiB",
                     "peer_listen": self.url.split("//")[1], "name": self.name,
@@ -41,7 +41,7 @@ class Member(FirnServer):
                     "initial_cluster_state": state, **self._tls, **more})
         return self
 
-    def ready(self) -> "Member":
+    def ready(self) -> Member:
         self.await_ready()
         return self
 
@@ -60,7 +60,7 @@ class Member(FirnServer):
         assert done.returncode == 0, done.stderr + self.log()
         return json.loads(done.stdout) if done.stdout.startswith("{") else None
 
-    def add(self, other: "Member", *flags: str) -> Any:
+    def add(self, other: Member, *flags: str) -> Any:
         return self.ctl("member", "add", other.name, "--peer-urls", other.url, *flags)["member"]
 
     def members(self) -> dict[str, Any]:

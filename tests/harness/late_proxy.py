@@ -36,7 +36,7 @@ class LateProxy(grpc.GenericRpcHandler):
         self.address = f"127.0.0.1:{self._server.add_insecure_port('127.0.0.1:0')}"
         self._server.start()
 
-    def __enter__(self) -> "LateProxy":
+    def __enter__(self) -> LateProxy:
         return self
 
     def __exit__(self, *unused: object) -> None:

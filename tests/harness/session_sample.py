@@ -52,7 +52,7 @@ class SessionSample:
     revisions: list[list[int]] = dataclasses.field(default_factory=list)  # Of each round's requests.
 
     @classmethod
-    def open(cls, node: Any) -> "SessionSample":
+    def open(cls, node: Any) -> SessionSample:
         return cls(call(node, kv_pb2_grpc.KVServiceStub, "OpenSession",
                         kv_pb2.OpenSessionRequest()).session)
 
@@ -91,7 +91,7 @@ class ExchangeSample:
     revisions: list[list[int]] = dataclasses.field(default_factory=list)  # 0 for a failed commit.
 
     @classmethod
-    def open(cls, node: Any) -> "ExchangeSample":
+    def open(cls, node: Any) -> ExchangeSample:
         return cls(SessionSample.open(node).session)
 
     def _key(self) -> bytes:

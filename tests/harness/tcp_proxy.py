@@ -31,7 +31,7 @@ class TcpProxy(socketserver.ThreadingTCPServer):
         self._forgotten = 0  # Connections up to this number carry nothing.
         self._lock = threading.Lock()
 
-    def __enter__(self) -> "TcpProxy":
+    def __enter__(self) -> TcpProxy:
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
         return self
 

@@ -88,13 +88,13 @@ def groups(words: list[Any], size: int) -> list[list[Any]]:
 class Target:
     """Reads and writes of one keyspace. Each character of a string stands for a byte."""
 
-    def __init__(self, agent: "Agent", name: str, keyspace: str = "") -> None:
+    def __init__(self, agent: Agent, name: str, keyspace: str = "") -> None:
         self._agent, self._name, self._keyspace = agent, name, keyspace
 
     def _access(self, command: str, *arguments: object) -> list[Any]:
         return self._agent.call(command, self._name, self._keyspace, *arguments)
 
-    def keyspace(self, name: str) -> "Target":
+    def keyspace(self, name: str) -> Target:
         return Target(self._agent, self._name, name)
 
     def put(self, key: str, value: str, expire_after: int | None = None) -> None:

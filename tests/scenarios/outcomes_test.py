@@ -6,7 +6,6 @@ import socket
 import socketserver
 import threading
 from collections.abc import Callable, Iterator
-from typing import TypeVar
 
 import pytest
 
@@ -14,8 +13,6 @@ import firn
 from agent import Agent, Code, Failure, Target, fails
 from cluster import Cluster, running_cluster
 from waiting import SECONDS_MAX, until
-
-Answer = TypeVar("Answer")
 
 
 def is_only_headers(data: bytes) -> bool:
@@ -85,7 +82,7 @@ def _link(node: Cluster) -> Iterator[Link]:
             link.shutdown()
 
 
-def patiently(call: Callable[[], Answer], timeout: Code = Code.UNAVAILABLE) -> Answer:
+def patiently[Answer](call: Callable[[], Answer], timeout: Code = Code.UNAVAILABLE) -> Answer:
     """On a busy machine, any call may miss the link's short timeout."""
     def attempt() -> list[Answer]:
         try:

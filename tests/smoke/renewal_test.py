@@ -143,7 +143,7 @@ def test_an_encrypted_key_is_refused_without_asking_for_its_password(node: Node,
 def test_a_valid_certificate_never_gives_way_to_an_invalid_one(
         node: Node, old: pathlib.Path, new: pathlib.Path, first_day: int) -> None:
     model = x509.load_pem_x509_certificate((old / "node.pem").read_bytes())
-    start = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=first_day)
+    start = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=first_day)
     builder = (x509.CertificateBuilder().subject_name(model.subject).issuer_name(model.issuer)
                .public_key(model.public_key()).serial_number(1)
                .not_valid_before(start).not_valid_after(start + datetime.timedelta(days=1)))
