@@ -27,27 +27,18 @@ from firn.transport import (CLOSED, STREAM_TIMED_OUT, TIMED_OUT, Connector, fail
                             only_response, warn_of_plaintext)
 
 _CLOSE_WAIT_MAX = 1.0  # A channel that Ctrl-C left locked never closes.
-_FORK_DELAY = 0.02
 _SIGNAL_POLL = 0.1  # A signal that another thread receives does not end the main thread's wait.
 
 
 class Forks:
     depth = 0  # Distinguishes a process from its ancestors, whose pids may be reused.
-    last_used = -math.inf  # When a client last used grpcio.
 
     @classmethod
     def count(cls) -> None:
         cls.depth += 1
 
-    @classmethod
-    def delay(cls) -> None:
-        """grpcio 1.51 deadlocks in a fork while one of its threads is still finishing a connection,
-        which can outlast the call that opened it. It offers nothing to wait for."""
-        if (seconds := cls.last_used + _FORK_DELAY - time.monotonic()) > 0:
-            time.sleep(seconds)
 
-
-os.register_at_fork(before=Forks.delay, after_in_child=Forks.count)
+os.register_at_fork(after_in_child=Forks.count)
 
 
 def _on_helper_thread(work: Callable[[], object], timeout: float) -> typing.Any:
@@ -114,8 +105,6 @@ class BlockingTransport:
             if isinstance(error, grpc.RpcError):
                 raise failure_of(error) from error
             raise
-        finally:
-            Forks.last_used = time.monotonic()
 
     async def send(self, endpoint: str, method: Method, request: Message, *, timeout: float,
                    may_forward: bool) -> Message:
@@ -168,7 +157,6 @@ class BlockingTransport:
             yield call, functools.partial(self._wait, connection, method)
         finally:
             if self._fork_depth == Forks.depth:
-                Forks.last_used = time.monotonic()
                 self._streams.discard(call)
                 # The garbage collector must not wait for a lock.
                 _shut_down(functools.partial(self._end_stream, call, connection), 0)

@@ -133,9 +133,9 @@ class Client:
     `GRPC_ENABLE_FORK_SUPPORT` is not 0. Otherwise the child's calls can hang or crash, so fork
     before the first call, or start processes with `spawn`.
 
-    With grpcio 1.51, a program can also hang or crash in the fork itself while a `Client` is open,
-    even through `subprocess` with `preexec_fn`. If its children make no calls, start the program
-    with `GRPC_ENABLE_FORK_SUPPORT=0` and `GRPC_POLL_STRATEGY=poll`.
+    While a `Client` is open, grpcio can also crash a child that makes no calls, even one from
+    `subprocess` with `preexec_fn`. If no child makes calls, start the program with
+    `GRPC_ENABLE_FORK_SUPPORT=0` and `GRPC_POLL_STRATEGY=poll`.
     """
 
     def __init__(self, endpoints: str | Iterable[str], options: Options | None = None, *,

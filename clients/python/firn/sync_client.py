@@ -85,8 +85,7 @@ class SyncClient:
 
     **Forks.** In a forked child, the client opens connections and a session of its own. The child's
     calls can hang or crash if a call was in flight during the fork, or under the other conditions
-    that `firn.Client` lists. To avoid a hang in grpcio 1.51, the client delays a fork until 20 ms
-    after its last call.
+    that `firn.Client` lists.
 
     **gevent.** Enable grpcio's support for gevent before you create a client, and a call blocks
     only its own greenlet:

@@ -217,6 +217,19 @@ def test_forked_children_write_in_sessions_of_their_own(client, address, was_use
     assert keys_of(client) == [b"first", b"first/new", b"parent", b"second", b"second/new"]
 
 
+def test_a_fork_right_after_the_first_call_does_not_hang(address):
+    """grpcio's threads may still be finishing the connection."""
+    run_program(address, """
+        for _ in range(10):
+            with firn.SyncClient(ADDRESS) as client:
+                client.Get(key="k")
+                if os.fork() == 0:
+                    client.Get(key="k")
+                    os._exit(0)
+                assert os.wait()[1] == 0
+        """)
+
+
 def test_client_moves_to_the_next_asyncio_run_with_its_session(address):
     client = firn.Client(address, timeout=SECONDS_MAX)
 
