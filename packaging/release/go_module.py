@@ -22,7 +22,7 @@ def _make(release: pathlib.Path) -> Contents:
     shutil.copy(TREE / "LICENSE", source)  # As go does for a module in a subfolder of a repository.
     run("go", "run", "-buildvcs=false", ".", MODULE, name, source, folder / f"{name}.zip", folder=TREE / PACKER)
     shutil.copy(source / "go.mod", folder / f"{name}.mod")
-    time = datetime.datetime.fromtimestamp(int(commit_time()), datetime.timezone.utc).isoformat()
+    time = datetime.datetime.fromtimestamp(int(commit_time()), datetime.UTC).isoformat()
     (folder / f"{name}.info").write_text(json.dumps({"Version": name, "Time": time}), encoding="utf-8")
     (folder / "list").write_text(f"{name}\n", encoding="utf-8")
     return {folder / f"{name}.zip": []}

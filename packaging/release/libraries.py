@@ -11,7 +11,7 @@ import debian
 from components import Component
 from plan import Build, Fetch, Step
 from steps import JOBS, emptied, once, run
-from toolchain import COMPILE_FLAGS, GCC, X86_64, Machine
+from toolchain import COMPILE_FLAGS, X86_64, Machine
 
 
 @dataclasses.dataclass(frozen=True)
@@ -117,7 +117,7 @@ def _provide(machine: Machine, library: Library) -> None:
     """Builds it if its source, patches or script have changed. Debian's updates keep a library's ABI."""
     sources = map(debian.suite(library.suite).source_component, (library.package, *library.inlines))
     inputs = (library, [(source.sha256, source.patches) for source in sources], FUNCTIONS,
-              _variables(machine), GCC, COMPILE_FLAGS)
+              _variables(machine), machine.gcc, COMPILE_FLAGS)
     with once(machine.prefix / "stamps" / library.package, inputs) as is_needed:
         if is_needed:
             _build(machine, library)

@@ -35,7 +35,7 @@ def write(release: pathlib.Path, artifact: pathlib.Path, inside: list[Component]
     document = {
         "bomFormat": "CycloneDX", "specVersion": "1.6", "version": 1,
         "metadata": {
-            "timestamp": datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).isoformat(),
+            "timestamp": datetime.datetime.fromtimestamp(seconds, datetime.UTC).isoformat(),
             "component": {"type": "file", "bom-ref": name, "name": name,
                           "version": version, "hashes": _hashes(sha256(artifact))}},
         "components": [entries[purl] for purl in sorted(entries)],

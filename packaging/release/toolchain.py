@@ -10,7 +10,6 @@ from components import COMMON_LICENCES, CONDA, Component, licence_in
 from steps import WORK, Failure, once, output, run
 
 GLIBC = (2, 28)
-GCC = "14.3"
 GLIBC_LIBRARIES = re.compile(r"(lib(c|m|dl|rt|pthread|resolv)|ld-linux-[a-z0-9-]+)\.so\.\d+")
 COMPILE_FLAGS = ("-fPIC -ffunction-sections -fdata-sections -fstack-protector-strong "
                  "-D_FORTIFY_SOURCE=2")
@@ -28,6 +27,7 @@ set(CMAKE_C_STANDARD_INCLUDE_DIRECTORIES [[{prefix}/include]])
 set(CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES [[{prefix}/include]])
 set(CMAKE_SKIP_RPATH ON)
 set(PKG_CONFIG_ARGN --static)
+set(FIRN_GCC_MIN {gcc})
 set(FIRN_S3 ON CACHE STRING "No package of a release may lack buckets")
 set(FIRN_CLIENT ON CACHE STRING "No package of a release may lack the client")
 """
@@ -43,7 +43,7 @@ def conda(folder: pathlib.Path, *packages: str, platform: str = "linux-64") -> p
     with once(folder / "stamp", packages) as is_needed:
         if is_needed:
             if shutil.which("micromamba") is None:
-                raise Failure("a release needs micromamba, for conda-forge's compiler and Pythons")
+                raise Failure("a release needs micromamba, for conda-forge's compiler and Python")
             shutil.rmtree(folder, ignore_errors=True)
             run("micromamba", "create", "--yes", "--prefix", folder, "--platform",
                 platform, "--override-channels", "--channel", "conda-forge", *packages)
@@ -67,6 +67,7 @@ class Machine:
     conda: str
     debian: str
     node: str
+    gcc: str  # The newest that conda-forge has for building on x86-64.
     page_bits_max: int  # Of the largest memory page that its kernels use.
 
     @property
@@ -109,11 +110,11 @@ class Machine:
                 "CMAKE_GENERATOR": "Ninja"}
 
     def provide(self) -> None:
-        gcc = conda(self.folder / "gcc", f"gxx_impl_{self.conda}={GCC}",
+        gcc = conda(self.folder / "gcc", f"gxx_impl_{self.conda}={self.gcc}",
                     f"sysroot_{self.conda}={GLIBC[0]}.{GLIBC[1]}")
         for specs in gcc.glob("lib/gcc/*/*/specs"):  # Would add the compiler's folder as an RPATH.
             specs.unlink()
-        text = TOOLCHAIN.format(prefix=self.prefix, sysroot=self.sysroot)
+        text = TOOLCHAIN.format(prefix=self.prefix, sysroot=self.sysroot, gcc=self.gcc)
         if self != X86_64:
             text += CROSS_TOOLCHAIN.format(name=self.name, emulator=";".join(self.emulator))
         if not self.toolchain_file.exists() or self.toolchain_file.read_text("utf-8") != text:
@@ -139,6 +140,6 @@ class Machine:
             raise Failure(f"{binary} would not run everywhere: it needs {', '.join(sorted(set(needs)))}")
 
 
-X86_64 = Machine("x86_64", conda="linux-64", debian="amd64", node="x64", page_bits_max=12)
-ARM64 = Machine("aarch64", conda="linux-aarch64", debian="arm64", node="arm64", page_bits_max=16)
+X86_64 = Machine("x86_64", conda="linux-64", debian="amd64", node="x64", gcc="16.2", page_bits_max=12)
+ARM64 = Machine("aarch64", conda="linux-aarch64", debian="arm64", node="arm64", gcc="15.2", page_bits_max=16)
 MACHINES = (X86_64, ARM64)

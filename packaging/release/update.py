@@ -25,8 +25,7 @@ def update_lock() -> None:
                                (image.SUITE, (*image.PACKAGES, image.LOCALE))):
             suite = debian.suite(name, machine.debian)
             groups[suite.binary_group] += map(suite.newest_binary, packages)
-    numbers = sorted({number for numbers in wheels.PYTHONS.values() for number in numbers})
-    for tools in wheels.AUDIT_TOOLS, manual.TOOLS, *map(wheels.build_tools, numbers):
+    for tools in wheels.AUDIT_TOOLS, manual.TOOLS, wheels.build_tools():
         say(f"looking up {tools.group}")
         groups[tools.group] = tools.newest()
     say("looking up npm's packages")

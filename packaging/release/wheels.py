@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A manylinux wheel for each machine and Python. pip builds them from pyproject.toml, as it does
+"""A manylinux wheel for each machine. pip builds them from pyproject.toml, as it does
 for users, and auditwheel checks and tags them."""
 import pathlib
 import sys
@@ -14,45 +14,45 @@ import pypi
 from components import PYPI, Component, Contents, licence_in
 from plan import Build, Fetch, Step
 from steps import JOBS, SOURCE, WORK, Failure, commit_time, emptied, run
-from toolchain import ARM64, GLIBC, X86_64, Machine, conda
+from toolchain import GLIBC, MACHINES, X86_64, Machine, conda
 from tree import TREE, sharing_objects
 
-PYTHONS = {X86_64: ("3.11", "3.12", "3.13", "3.14", "3.15"), ARM64: ("3.11", "3.12", "3.13", "3.14")}
-AUDIT_TOOLS = pypi.Tools("audit", sys.executable, ("auditwheel>=6.4", "patchelf"))
+PYTHON, PYTHON_TAG = "3.15", "315"
+AUDIT_TOOLS = pypi.Tools("audit", sys.executable, ("auditwheel>=6.8", "patchelf"))
 
 
-def python(machine: Machine, number: str) -> pathlib.Path:
+def python(machine: Machine) -> pathlib.Path:
     """Returns the prefix of an interpreter with the GIL."""
-    return conda(machine.folder / f"python-{number}", f"python={number}",
-                 f"python_abi=*=*_cp{number.replace('.', '')}", platform=machine.conda)
+    return conda(machine.folder / f"python-{PYTHON}", f"python={PYTHON}",
+                 f"python_abi=*=*_cp{PYTHON_TAG}", platform=machine.conda)
 
 
-def build_tools(number: str) -> pypi.Tools:
+def build_tools() -> pypi.Tools:
     needed = tomllib.loads((SOURCE / "pyproject.toml").read_text("utf-8"))["build-system"]["requires"]
-    return pypi.Tools(f"python-{number}", python(X86_64, number) / "bin/python3", tuple(needed))
+    return pypi.Tools(f"python-{PYTHON}", python(X86_64) / "bin/python3", tuple(needed))
 
 
-def _fetch(machine: Machine, number: str) -> None:
-    python(machine, number)
-    build_tools(number).provide()
+def _fetch(machine: Machine) -> None:
+    python(machine)
+    build_tools().provide()
 
 
-def components(machine: Machine, number: str) -> list[Component]:
-    tools = build_tools(number)
+def components(machine: Machine) -> list[Component]:
+    tools = build_tools()
     pin = lock.pin(tools.group, "pybind11")
-    licence = licence_in(tools.provide(), [f"lib/python{number}/site-packages/pybind11-*/**/LICENSE"])
+    licence = licence_in(tools.provide(), [f"lib/python{PYTHON}/site-packages/pybind11-*/**/LICENSE"])
     return [*libraries.components(machine, libraries.ENGINE),
             Component(PYPI, pin.name, pin.version, pin.sha256, licence)]
 
 
-def _make(release: pathlib.Path, machine: Machine, number: str) -> Contents:
+def _make(release: pathlib.Path, machine: Machine) -> Contents:
     folder = emptied(WORK / "wheel")
-    venv, audit = build_tools(number).provide(), AUDIT_TOOLS.provide() / "bin"
-    others = components(machine, number)
+    venv, audit = build_tools().provide(), AUDIT_TOOLS.provide() / "bin"
+    others = components(machine)
     notices.write(TREE / "clients/python/firn", others)
-    suffix = f"cpython-{number.replace('.', '')}-{machine.name}-linux-gnu"
+    suffix = f"cpython-{PYTHON_TAG}-{machine.name}-linux-gnu"
     defines = {"PYBIND11_USE_CROSSCOMPILING": "ON",
-               "Python_INCLUDE_DIR": python(machine, number) / f"include/python{number}"}
+               "Python_INCLUDE_DIR": python(machine) / f"include/python{PYTHON}"}
     run(venv / "bin/pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir",
         folder / "built", TREE,
         *(f"--config-settings=cmake.define.{name}={value}" for name, value in defines.items()),
@@ -75,10 +75,9 @@ def _make(release: pathlib.Path, machine: Machine, number: str) -> Contents:
 
 def steps(release: pathlib.Path) -> list[Step]:
     planned: list[Step] = [Fetch("fetching auditwheel", AUDIT_TOOLS.provide)]
-    for machine, numbers in PYTHONS.items():
-        planned += libraries.steps(machine, libraries.ENGINE)
-        for number in numbers:
-            target = f"Python {number} on {machine.name}"
-            planned += [Fetch(f"fetching the tools for {target}", partial(_fetch, machine, number)),
-                        Build(f"building the wheel for {target}", partial(_make, release, machine, number))]
+    for machine in MACHINES:
+        target = f"Python {PYTHON} on {machine.name}"
+        planned += [*libraries.steps(machine, libraries.ENGINE),
+                    Fetch(f"fetching the tools for {target}", partial(_fetch, machine)),
+                    Build(f"building the wheel for {target}", partial(_make, release, machine))]
     return planned

@@ -17,7 +17,7 @@ import staging
 HERE = pathlib.Path(__file__).parent
 HOME, CPP_INDEX = "index.md", "reference/cpp-api.md"
 
-Navigation = list[dict[str, "str | Navigation"]]
+type Navigation = list[dict[str, str | Navigation]]
 
 
 def _listed(text: str, folder: str = "") -> dict[str, str]:

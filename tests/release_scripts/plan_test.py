@@ -31,8 +31,7 @@ def test_the_lock_file_has_every_input_and_no_url():
     for machine in toolchain.MACHINES:
         for suite, names in (program.SUITE, program.PACKAGES), (image.SUITE, [*image.PACKAGES, image.LOCALE]):
             assert all(lock.pin(debian.suite(suite, machine.debian).binary_group, name) for name in names)
-    for numbers in wheels.PYTHONS.values():
-        assert all(lock.pin(f"pypi/python-{number}", "pybind11") for number in numbers)
+    assert lock.pin(f"pypi/python-{wheels.PYTHON}", "pybind11")
     assert lock.pin(wheels.AUDIT_TOOLS.group, "auditwheel")
     assert all(lock.pin(npm_inputs.GROUP, name) for name in (*npm_inputs.HEADERS, manual.SHIM))
     assert all(lock.pin(manual.TOOLS.group, name) for name in (*manual.TOOLS.requirements, manual.THEME))
