@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a request costs on one node: starts each server in turn under each load, and prints medians.
 
-Needs h2load (nghttp2-client) and a recent Go, which builds etcd and load.go in --folder."""
+Needs h2load (nghttp2-client) and Go 1.27, which builds etcd and load.go in --folder."""
 import argparse
 import contextlib
 import json
@@ -33,7 +33,7 @@ def build(folder: pathlib.Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     shutil.copy(pathlib.Path(__file__).with_name("load.go"), folder)
     server = "go.etcd.io/etcd/server/v3"
-    (folder / "go.mod").write_text(f"module load\ngo 1.25\nrequire {server} {ETCD_VERSION}\n")
+    (folder / "go.mod").write_text(f"module load\ngo 1.27.0\nrequire {server} {ETCD_VERSION}\n")
     for name, package in (("etcd", server), ("load", ".")):
         subprocess.run(["go", "build", "-mod=mod", "-buildvcs=false", "-o", name, package],
                        cwd=folder, check=True)

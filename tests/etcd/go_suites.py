@@ -17,7 +17,7 @@ import pytest
 from program import PROGRAM
 from servers import KILL_WITH_PARENT, in_network_namespace
 
-GO = pathlib.Path("/usr/bin/go")
+GO = pathlib.Path("/usr/bin/go")  # Debian packages etcd's sources and their libraries for this Go.
 GO_PATH = pathlib.Path("/usr/share/gocode")
 SOURCES = GO_PATH / "src/go.etcd.io/etcd"
 HERE = pathlib.Path(__file__).parent

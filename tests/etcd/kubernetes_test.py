@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the integration tests of Kubernetes' apiextensions-apiserver against Firn."""
 import os
-import pathlib
 import re
 import subprocess
 
@@ -17,8 +16,7 @@ TEST_SECONDS_MAX = 3600
 
 def test_kubernetes_integration_tests_pass(tmp_path):
     go = find_go()
-    environment = {**os.environ, "GOFLAGS": "",
-                   "PATH": f"{pathlib.Path(go).parent}:{os.environ['PATH']}"}
+    environment = {**os.environ, "GOFLAGS": ""}
     tests = f"{MODULE}/test/integration"
     (tmp_path / "go.mod").write_text("module firn.test\n")
     for words in (["get", "-t", f"{tests}@{RELEASE}"], ["test", "-c", "-o", SUITE, tests]):

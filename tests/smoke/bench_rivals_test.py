@@ -222,11 +222,10 @@ def test_wrong_balances_fail_the_verification(tmp_path, changes, message, flags)
 def _rivals():
     if not shutil.which("micromamba"):
         pytest.skip("the rivals come from conda-forge: install micromamba")
-    path = os.pathsep.join([os.path.dirname(find_go()), os.environ["PATH"]])
+    find_go()  # install.sh needs it.
     with tempfile.TemporaryDirectory() as folder:
         os.chmod(folder, 0o755)  # PostgreSQL may run as another user.
-        subprocess.run([SOURCE / "install.sh", f"{folder}/rivals"], check=True,
-                       env=os.environ | {"PATH": path})
+        subprocess.run([SOURCE / "install.sh", f"{folder}/rivals"], check=True)
         yield f"{folder}/rivals"
 
 
