@@ -1,5 +1,5 @@
 module firn.test/serializability
 
-go 1.26
+go 1.27.0
 
 require github.com/anishathalye/porcupine v1.3.1

@@ -9,7 +9,7 @@ plugins=$(mktemp -d)
 trap 'rm -rf "$plugins"' EXIT
 
 # With a version, "go install" neither reads nor changes go.mod.
-GOBIN=$plugins go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.11
+GOBIN=$plugins go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.12
 GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
 
 # The protos keep their go_package for the users who generate their own stubs.

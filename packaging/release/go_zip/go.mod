@@ -1,5 +1,5 @@
 module go_zip
 
-go 1.25.0
+go 1.27.0
 
-require golang.org/x/mod v0.38.0
+require golang.org/x/mod v0.44.0

@@ -1,3 +1,3 @@
 module firn/tests/tls/chains
 
-go 1.24
+go 1.27.0
