@@ -35,15 +35,57 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends bzip2 ca-certificates curl git zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # Upgrade tests build earlier releases.
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
+      - name: Install GCC
+        run: |
+          # Without its dependencies, conda-forge's GCC has no C library of its own, and builds with Debian's.
+          micromamba create -qy -p /opt/gcc -c conda-forge --no-deps \
+            {gcc_impl,gxx_impl,libgcc-devel,libstdcxx-devel}_linux-64=16 {libgcc,libgomp,libsanitizer,libstdcxx}=16 \
+            {binutils_impl,ld_impl}_linux-64
+          prefix=/opt/gcc/bin/x86_64-conda-linux-gnu
+          for name in cc c++ cpp gcc g++; do
+            printf '#!/bin/sh\nexec %s --sysroot=/ "$@"\n' "$prefix-$name" >"/usr/local/bin/$name"
+            chmod +x "/usr/local/bin/$name"
+          done
+          for name in gcc-ar gcc-nm gcc-ranlib gcov; do ln -s "$prefix-$name" "/usr/local/bin/$name"; done
+          echo /opt/gcc/lib >/etc/ld.so.conf.d/00-gcc.conf
+          ldconfig
+          # Clang 22, which ./dev installs, then reads the same libstdc++ headers as GCC.
+          mkdir -p /usr/lib/llvm-22/bin
+          echo "--gcc-install-dir=$(dirname "$(gcc -print-libgcc-file-name)")" >/usr/lib/llvm-22/bin/x86_64-pc-linux-gnu.cfg
+        shell: bash
+      # The builds of actions/setup-python are for the runner's Ubuntu, whose glibc is newer than the container's.
+      - name: Install CMake and Python
+        run: |
+          micromamba create -qy -p /opt/tools -c conda-forge cmake=4.4 python=3.15
+          # Its other programs, such as openssl, must not hide Debian's.
+          ln -s /opt/tools/bin/{cmake,cpack,ctest,python3} /usr/local/bin
+        shell: bash
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.27"
+          cache: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+          package-manager-cache: false
+      - uses: actions/setup-java@v6
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: dtolnay/rust-toolchain@stable
         with:
           components: clippy, rustfmt
-      - uses: actions/cache/restore@v4
+      - name: Check the toolchains' versions
+        run: bash -c 'source ./dev; require_programs "${!TOOLCHAINS[@]}"' check
+      - uses: actions/cache/restore@v6
         with:
           path: &kept |
             ~/.cache/ccache
@@ -57,12 +99,12 @@ jobs:
       # Only the soak saves. A cache for each change would soon evict its results.
       - name: Keep the results, also of lanes that failed
         if: ${{ !cancelled() && env.KIND == 'soak' }}
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v6
         with:
           path: *kept
           key: soak-${{ github.run_id }}-${{ github.run_attempt }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs
           path: build/lanes/*.log
