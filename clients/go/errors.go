@@ -44,7 +44,7 @@ var (
 	ErrServer = errors.New("server failure")
 )
 
-// An Error has the details of a failed call. Get it with [errors.As].
+// An Error has the details of a failed call. Get it with [errors.AsType].
 type Error struct {
 	// Cause is the member's name for the failure, such as "CAUSE_KEY_TOO_LARGE", or is empty.
 	Cause string

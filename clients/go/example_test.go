@@ -163,7 +163,7 @@ func ExampleDB_Settle() {
 	defer cancel()
 	err = db.Add(hurried, "paid", 20)
 	mustRepeat := err != nil
-	if failure := new(firn.Error); errors.Is(err, firn.ErrUnknownOutcome) && errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*firn.Error](err); ok && errors.Is(err, firn.ErrUnknownOutcome) {
 		outcome, err := db.Settle(ctx, failure.WriteID)
 		if err != nil || outcome == firn.Forgotten {
 			log.Fatalf("check write %s by hand: %v", failure.WriteID, err)

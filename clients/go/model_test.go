@@ -203,9 +203,17 @@ func (m *modelTest) checkRead(r reader, state model, space int) (used []string, 
 		}
 	}
 	if !slices.EqualFunc(got, want, func(a, b firn.Entry) bool { return a.Key == b.Key && isSame(a.Value, b.Value) }) {
-		m.Fatalf("Scan(%v), with reverse %v and limit %d, has\n%.20q, want\n%.20q", keys, isReverse, limit, got, want)
+		m.Fatalf("Scan(%v), with reverse %v and limit %d, has\n%.20q, want\n%.20q", keys, isReverse, limit,
+			keysAndValues(got), keysAndValues(want))
 	}
 	return used, true
+}
+
+func keysAndValues(entries []firn.Entry) (pairs [][2]string) {
+	for _, entry := range entries {
+		pairs = append(pairs, [2]string{entry.Key, string(entry.Value)})
+	}
+	return pairs
 }
 
 func (m *modelTest) runBatch() {

@@ -172,7 +172,7 @@ func TestHastyWritersLearnWhatWasApplied(t *testing.T) {
 				err := db.Add(ctx, fmt.Sprint(worker), 1)
 				cancel()
 				outcome := firn.Applied
-				if failure := new(firn.Error); errors.As(err, &failure) && failure.WriteID != "" {
+				if failure, ok := errors.AsType[*firn.Error](err); ok && failure.WriteID != "" {
 					outcome, err = db.Settle(t.Context(), failure.WriteID)
 				} else if errors.Is(err, context.DeadlineExceeded) {
 					continue

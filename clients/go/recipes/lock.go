@@ -51,7 +51,7 @@ func Acquire(ctx context.Context, db *firn.Keyspace, name, owner string, lifetim
 	if lifetime < time.Millisecond {
 		return nil, errors.New("the lifetime of a lock must be at least a millisecond")
 	}
-	l := &Lock{Holder: Holder{Owner: owner, LifetimeMs: lifetime.Milliseconds(), ID: rand.Text()}, db: db, name: name}
+	l := &Lock{Owner: owner, LifetimeMs: lifetime.Milliseconds(), ID: rand.Text(), db: db, name: name}
 	for holder, err := range WatchHolder(ctx, db, name) {
 		if err != nil {
 			return nil, err

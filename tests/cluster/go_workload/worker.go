@@ -108,7 +108,7 @@ func (w *worker) pickWrites(count int) (writes []write) {
 		writes = append(writes, w.pickWrite())
 	}
 	if count > 0 {
-		writes = append(writes, write{span: span{Key: w.counter}, Op: "add", Value: "1", number: 1})
+		writes = append(writes, write{Key: w.counter, Op: "add", Value: "1", number: 1})
 	}
 	return writes
 }
@@ -169,11 +169,11 @@ func (w *worker) startCommit(note string, reads []read, writes []write) entry {
 // finishCommit records a commit unless the client says that it was not applied. After an unknown
 // outcome, it follows either of the error's advices.
 func (w *worker) finishCommit(e entry, err error) error {
-	var details *firn.Error
+	details, hasDetails := errors.AsType[*firn.Error](err)
 	switch {
 	case err == nil && len(e.Writes) > 0:
 		record(e)
-	case !errors.Is(err, firn.ErrUnknownOutcome) || !errors.As(err, &details):
+	case !errors.Is(err, firn.ErrUnknownOutcome) || !hasDetails:
 		return err
 	case w.oneIn(2):
 		outcome := insist(func(ctx context.Context) (firn.Outcome, error) {

@@ -104,7 +104,7 @@ func replyError(err error) {
 		}
 	}
 	var writeID any
-	if details := (*firn.Error)(nil); errors.As(err, &details) && details.WriteID != "" {
+	if details, ok := errors.AsType[*firn.Error](err); ok && details.WriteID != "" {
 		writeID = details.WriteID
 	}
 	reply("error", strings.Join(names, "+"), describe(err), writeID)
