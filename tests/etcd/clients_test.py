@@ -42,7 +42,7 @@ def test_python(tmp_path):
 def test_java(tmp_path):
     if shutil.which("mvn") is None:
         pytest.skip("mvn is not installed")
-    installed("mvn", "-q", "-B", "-f", PROGRAMS / "java/pom.xml", "dependency:build-classpath",
+    installed("mvn", "-q", "-B", "-f", PROGRAMS / "java/pom.xml", "validate", "dependency:build-classpath",
               f"-Dmdep.outputFile={tmp_path}/packages", directory=tmp_path)
     talk("java", "-cp", (tmp_path / "packages").read_text(encoding="utf-8"),
          PROGRAMS / "java/JavaClient.java", scheme="http://")

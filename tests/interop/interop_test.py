@@ -46,7 +46,7 @@ def relay(request, tmp_path_factory):
     if request.param == "grpc-go":
         return build_go(folder, "google.golang.org/grpc", ".")
     if request.param == "grpc-java":
-        run(folder, "mvn", "-q", "-B", "dependency:copy-dependencies")
+        run(folder, "mvn", "-q", "-B", "validate", "dependency:copy-dependencies")
         return ["java", "-cp", folder / "target/dependency/*", folder / "Relay.java"]
     if request.param == "grpc-js":
         run(folder, "npm", "install", "--prefix", ".", "@grpc/grpc-js")

@@ -20,7 +20,7 @@ public class Relay implements MethodDescriptor.Marshaller<String> {
     }
   }
 
-  public static void main(String[] arguments) throws IOException {
+  static void main(String[] arguments) throws IOException {
     boolean hasTls = arguments.length > 1;
     var channel = Grpc.newChannelBuilder(arguments[0], hasTls
         ? TlsChannelCredentials.newBuilder().trustManager(new File(arguments[1])).build()
@@ -36,12 +36,12 @@ public class Relay implements MethodDescriptor.Marshaller<String> {
       try {
         var responses = ClientCalls.blockingServerStreamingCall(call, words[2]);
         for (int count = Integer.parseInt(words[1]); count > 0 && responses.hasNext(); count--) {
-          System.out.println(responses.next());
+          IO.println(responses.next());
         }
         call.cancel("enough", null);
-        System.out.println(0);
+        IO.println(0);
       } catch (StatusRuntimeException error) {
-        System.out.println(error.getStatus().getCode().value() + " "
+        IO.println(error.getStatus().getCode().value() + " "
             + Objects.toString(error.getTrailers().get(reason), ""));
       }
     });

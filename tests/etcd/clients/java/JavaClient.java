@@ -2,7 +2,6 @@
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.KV;
-import io.etcd.jetcd.Watch;
 import io.etcd.jetcd.op.Cmp;
 import io.etcd.jetcd.op.CmpTarget;
 import io.etcd.jetcd.op.Op;
@@ -31,13 +30,13 @@ final class JavaClient {
     }
   }
 
-  public static void main(String[] arguments) throws Exception {
+  static void main(String[] arguments) throws Exception {
     try (Client client = Client.builder().endpoints(arguments[0]).build()) {
       keysAndTransactions(client.getKVClient());
       watch(client);
       leaseAndLock(client);
     }
-    System.out.println("done");
+    IO.println("done");
     System.exit(0); // The client library may leave threads running.
   }
 
@@ -59,7 +58,7 @@ final class JavaClient {
   private static void watch(Client client) throws Exception {
     BlockingQueue<WatchEvent.EventType> seen = new LinkedBlockingQueue<>();
     var prefix = WatchOption.builder().isPrefix(true).withRevision(1).build();
-    try (Watch.Watcher watcher = client.getWatchClient().watch(bytes("w/"), prefix,
+    try (var _ = client.getWatchClient().watch(bytes("w/"), prefix,
         answer -> answer.getEvents().forEach(event -> seen.add(event.getEventType())))) {
       client.getKVClient().put(bytes("w/1"), bytes("seen")).get();
       client.getKVClient().delete(bytes("w/1")).get();

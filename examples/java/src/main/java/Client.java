@@ -265,7 +265,7 @@ final class Client implements AutoCloseable {
             .withDeadlineAfter(FIRST_ATTEMPT_MS, TimeUnit.MILLISECONDS)
             .closeSession(Kv.CloseSessionRequest.newBuilder().setSession(session).build());
       }
-    } catch (StatusRuntimeException error) {
+    } catch (StatusRuntimeException _) {
       // The session expires after an hour.
     } finally {
       session = 0;
@@ -306,7 +306,7 @@ final class Client implements AutoCloseable {
     try {
       Thread.sleep(milliseconds);
       return true;
-    } catch (InterruptedException interrupted) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return false;
     }

@@ -7,11 +7,11 @@ import com.google.protobuf.ByteString;
 import firn.v1.Database;
 import java.util.List;
 
-public final class Example {
+final class Example {
   // The empty ID names the default keyspace. The Keyspace call returns the IDs of the others.
   static final Database.KeyspaceId KEYSPACE = Database.KeyspaceId.getDefaultInstance();
 
-  public static void main(String[] arguments) {
+  static void main(String[] arguments) {
     if (arguments.length != 1) {
       throw new IllegalArgumentException("usage: java Example HOST:PORT[,HOST:PORT...]");
     }
@@ -28,7 +28,7 @@ public final class Example {
       var read = Database.ReadRequest.newBuilder();
       read.addQueriesBuilder().setSpan(prefix("example/"));
       for (var entry : client.read(read.build()).getResults(0).getEntriesList()) {
-        System.out.println(entry.getKey().toStringUtf8() + " " + entry.getValue().toStringUtf8());
+        IO.println(entry.getKey().toStringUtf8() + " " + entry.getValue().toStringUtf8());
       }
     }
   }

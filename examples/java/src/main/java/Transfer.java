@@ -22,7 +22,7 @@ final class Transfer {
       }
       var read = client.read(request.build());
       var entries = read.getResults(0).getEntriesList();
-      if (entries.isEmpty() || Long.parseLong(entries.get(0).getValue().toStringUtf8()) < amount) {
+      if (entries.isEmpty() || Long.parseLong(entries.getFirst().getValue().toStringUtf8()) < amount) {
         if (holdId != 0) {
           client.read(Database.ReadRequest.newBuilder().setReleaseHoldId(holdId).build());
         }
