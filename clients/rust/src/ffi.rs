@@ -171,9 +171,12 @@ callbacks! {
         -> *mut firn_error;
 }
 
-functions! {
-    fn malloc(size: usize) -> *mut c_void;
+// It throws no exception, and rustc refuses to declare it as "C-unwind".
+unsafe extern "C" {
+    pub fn malloc(size: usize) -> *mut c_void;
+}
 
+functions! {
     fn firn_error_new(code: c_int, text: *const c_char) -> *mut firn_error;
     fn firn_error_code(error: *const firn_error) -> c_int;
     fn firn_error_text(error: *const firn_error) -> *const c_char;

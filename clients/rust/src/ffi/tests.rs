@@ -76,7 +76,7 @@ fn has_type(expression: &str, type_in_c: &str) -> String {
 /// Returns the compiler's complaints about conditions that do not hold after including the header.
 fn refute(conditions: &[String]) -> String {
     let mut compiler = Command::new("cc")
-        .args(["-fsyntax-only", "-include", HEADER, "-include", "stdlib.h", "-xc", "-"])
+        .args(["-fsyntax-only", "-include", HEADER, "-xc", "-"])
         .stdin(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
