@@ -25,8 +25,8 @@ path = "examples.rs"
 
 [dependencies]
 firn = {{ path = "{CRATE}", default-features = false }}
-fastrand = "2.3"
-tempfile = {{ version = "3.20", default-features = false }}
+fastrand = "2.5"
+tempfile = {{ version = "3.27", default-features = false }}
 """
 
 

@@ -116,10 +116,9 @@ def test_nodejs(system, way):
 
 def test_rust(system):
     user = Newcomer(system, "rust")
-    dependency, = re.findall(r'`(path = ".*")`', user.text)
     user.run("cargo init --name=app --vcs=none app; mkdir app/examples; mv rows.rs app/examples")
     with open(user.home / "app/Cargo.toml", "a", encoding="utf-8") as manifest:
-        manifest.write(f"firn = {{ {dependency.replace('/path/to/firn', '/srv/firn-source')} }}\n")
+        manifest.write(rust_project.FROM_GIT.replace("/path/to/firn", "/srv/firn-source") + "\n")
     (user.home / "app/src/main.rs").write_text(rust_project.PROGRAM, "utf-8")
     cargo = " ".join(f"{name}='{value}'" for name, value in rust_project.sharing_objects().items()) + " cargo"
     assert user.run(f"cd app; {cargo} run --quiet") == rust_project.PRINTED

@@ -15,7 +15,7 @@ from shared_object import dynamic, shell_in
 
 pytestmark = rust_project.needs_cargo
 
-OTHER_CRATES = '\nlz4 = "1"\nzstd = { version = "0.13", default-features = false }'
+OTHER_CRATES = '\nlz4 = "1"\nzstd = { version = "0.14", default-features = false }'
 OFFLINE = {**os.environ, **rust_project.sharing_objects(),
            "CARGO_NET_OFFLINE": "true", "CMAKE": "false", "PKG_CONFIG": "false"}
 
@@ -53,19 +53,17 @@ def _project(clone, tmp_path_factory):
 
 def test_a_vendored_git_dependency_has_the_same_engine(clone, project, tmp_path):
     rust_project.create(tmp_path, rust_project.FROM_GIT.replace("file:///path/to/firn", clone.as_uri()))
-    if "on git_proxy_options" in cargo("fetch", cwd=tmp_path).stderr:
-        pytest.skip("Debian's cargo-web cannot fetch any git dependency: use rustup")
     succeed("vendor", cwd=tmp_path)
     packaged, = project.glob("firn-*")
     assert engine_of(tmp_path / "vendor/firn") == engine_of(packaged) != {}
     assert (tmp_path / "vendor/firn/LICENSE").read_text() == (ROOT / "LICENSE").read_text()
 
 
-def test_a_missing_compiler_is_named_with_the_manuals_command(project):
+def test_a_missing_compiler_is_named_with_the_manuals_version(project):
     done = cargo("build", cwd=project, env={**OFFLINE, "CXX": "absent-c++"})
-    command, = re.findall(r"sudo (apt-get install g\+\+.*)", rust_project.PAGE)
+    compiler, = re.findall(r"GCC \d+ or later", rust_project.PAGE)
     assert done.returncode != 0
-    assert f"cannot run the C++ compiler absent-c++: on Debian, run `{command}`" in done.stderr
+    assert f"cannot run the C++ compiler absent-c++: install {compiler}" in done.stderr
 
 
 def test_missing_libraries_of_the_client_are_named_as_in_the_manual(project):
@@ -104,7 +102,7 @@ def test_real_rows_are_stored_and_read(project):
 
 
 def test_other_builds_can_link_its_static_library(project, tmp_path):
-    library, = project.glob("target/debug/build/firn-*/out/libfirn.a")
+    library, = project.glob("target/debug/build/firn/*/out/libfirn.a")
     shutil.copy(library, tmp_path)
     prebuilt = {"FIRN_LIB_DIR": str(tmp_path), "FIRN_STATIC": "1", "CXX": "false"}
     rust_project.check_output(project, env={**OFFLINE, **prebuilt})

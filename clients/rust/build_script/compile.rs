@@ -27,7 +27,7 @@ pub fn engine(include_folders: &[PathBuf]) -> Result {
     let compiler = build.try_get_compiler().map_err(|error| error.to_string())?;
     if compiler.to_command().arg("--version").output().is_err() {
         return Err(format!(
-            "cannot run the C++ compiler {}: on Debian, run `apt-get install g++`, or set CXX",
+            "cannot run the C++ compiler {}: install GCC 16 or later, or set CXX",
             compiler.path().display()
         ));
     }
@@ -71,7 +71,7 @@ fn compile(
         build.flag("-flto=auto").flag("-fno-fat-lto-objects");
     }
     build.flag("-fvisibility=hidden").flag("-fvisibility-inlines-hidden");
-    build.flag(format!("-fmacro-prefix-map={}/=", root.display())).flag("-std=c++20");
+    build.flag(format!("-fmacro-prefix-map={}/=", root.display())).flag("-std=c++23");
     for (index, part) in parts.iter().enumerate() {
         let unit = cargo_folder("OUT_DIR").join(format!("{name}_{index}.cc"));
         let lines = part.iter().map(|source| format!("#include \"{}\"\n", source.display()));
@@ -80,7 +80,7 @@ fn compile(
         build.file(unit);
     }
     build.try_compile_intermediates().map_err(|error| {
-        format!("cannot compile the engine, which needs a C++20 compiler such as GCC 12: {error}")
+        format!("cannot compile the engine, which needs a C++23 compiler such as GCC 16: {error}")
     })
 }
 

@@ -3,7 +3,7 @@
 use bytes::{Buf, BufMut};
 use tonic::codec::{Codec, CompressionEncoding::Gzip, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig};
-use tonic::{client::Grpc, Request, Status};
+use tonic::{Request, Status, client::Grpc};
 
 struct Hex;
 
