@@ -19,7 +19,7 @@ use crate::{ChangesCloser, Keyspace, ffi, time};
 /// use firn::{Database, Operation, Options};
 /// use std::time::Duration;
 ///
-/// let options = Options::new().in_memory(true).change_retention(Duration::from_secs(3600));
+/// let options = Options::new().in_memory(true).change_retention(Duration::from_hours(1));
 /// let db = Database::open_with("feed", &options)?;
 /// let start = db.snapshot();
 /// start.status()?;

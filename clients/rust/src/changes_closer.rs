@@ -10,7 +10,7 @@ use crate::{callbacks, ffi};
 /// use firn::{ChangeOptions, Database, ErrorKind, Options};
 /// use std::time::Duration;
 ///
-/// let options = Options::new().in_memory(true).change_retention(Duration::from_secs(3600));
+/// let options = Options::new().in_memory(true).change_retention(Duration::from_hours(1));
 /// let db = Database::open_with("feed", &options)?;
 /// let mut changes = db.changes_since_with(0, &ChangeOptions::new().wait(Duration::MAX))?;
 /// let closer = changes.closer();

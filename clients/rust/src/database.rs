@@ -238,7 +238,7 @@ impl Database {
     pub(crate) fn statistics_text(&self) -> String {
         // SAFETY: The database is live, and the value is new.
         let text = unsafe { take_value(ffi::firn_statistics(self.raw())) };
-        String::from_utf8_lossy(&text.unwrap_or_default()).into_owned()
+        String::from_utf8_lossy_owned(text.unwrap_or_default())
     }
 
     /// # Safety

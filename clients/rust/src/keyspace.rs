@@ -112,10 +112,10 @@ impl Keyspace {
     /// use firn::{ChangeOptions, Database, Options};
     /// use std::time::Duration;
     ///
-    /// let options = Options::new().in_memory(true).change_retention(Duration::from_secs(3600));
+    /// let options = Options::new().in_memory(true).change_retention(Duration::from_hours(1));
     /// let db = Database::open_with("shop", &options)?;
     /// let orders = db.keyspace("orders")?;
-    /// let european = ChangeOptions::new().prefix("eu/").wait(Duration::from_secs(60));
+    /// let european = ChangeOptions::new().prefix("eu/").wait(Duration::from_mins(1));
     /// let mut changes = orders.changes_since_with(0, &european)?;
     /// orders.put("us/1", "skis")?;
     /// orders.put("eu/1", "boots")?;
@@ -146,7 +146,7 @@ impl Keyspace {
     /// # let db = firn::Database::in_memory()?;
     /// let durable = db.with(WriteOptions::new().durability(Durability::Disk));
     /// durable.put("order:1", "paid")?;
-    /// let holds = durable.with(WriteOptions::new().expire_after(Duration::from_secs(900)));
+    /// let holds = durable.with(WriteOptions::new().expire_after(Duration::from_mins(15)));
     /// holds.put("seat:7", "Alice")?; // Is synced, and expires.
     /// # Ok::<(), firn::Error>(())
     /// ```

@@ -93,9 +93,7 @@ macro_rules! tuples {
 tuples!(a: A, b: B, c: C, d: D, e: E, f: F, g: G, h: H, i: I, j: J, k: K, l: L);
 
 fn take_byte(rest: &mut &[u8]) -> Option<u8> {
-    let (&byte, after) = rest.split_first()?;
-    *rest = after;
-    Some(byte)
+    rest.split_off_first().copied()
 }
 
 fn take_big_endian(rest: &mut &[u8], size: u8) -> Option<u64> {

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use firn::{Database, ErrorKind, Iter, MergeResult, Options, Result};
 
-const MINUTE: Duration = Duration::from_secs(60);
+const MINUTE: Duration = Duration::from_mins(1);
 
 fn in_memory(options: Options) -> Database {
     Database::open_with("test", &options.in_memory(true)).unwrap()

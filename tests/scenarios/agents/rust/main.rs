@@ -146,7 +146,7 @@ fn open(location: &str, variant: &str) -> Result<Box<dyn Deref<Target = Database
     let options = match variant {
         "reader" => return Ok(Box::new(Reader::open(location)?)),
         "read_only" => options.read_only(true),
-        "changes" => options.change_retention(Duration::from_secs(3600)),
+        "changes" => options.change_retention(Duration::from_hours(1)),
         "resources" => options.resources(&Resources::new(64 << 20, 0)),
         "callbacks" => options
             .merge_operator("", |_, _, operand| Ok(operand.to_vec()))
