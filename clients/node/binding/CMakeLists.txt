@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The engine as an addon for Node.js 18 and later. `npm run build` in the parent directory builds
+# The engine as an addon for Node.js 26 and later. `npm run build` in the parent directory builds
 # it, and `npm install` provides the headers.
 cmake_path(GET CMAKE_CURRENT_SOURCE_DIR PARENT_PATH package)
 set(packages ${package}/node_modules)
