@@ -104,7 +104,7 @@ class FirnChainedBatch extends AbstractChainedBatch {
 
   async _write (options) {
     const { sublevel } = options
-    const isRedundant = sublevel != null && [...this.#targets].every(target => haveSameKeys(target, sublevel))
+    const isRedundant = sublevel != null && this.#targets.values().every(target => haveSameKeys(target, sublevel))
     this.db[kDatabase][kOptionChecker].check(isRedundant ? { ...options, sublevel: undefined } : options, PLACES.chainedWrite)
     return this.db._batch(this.#operations, options) // batch() would encode them again.
   }

@@ -25,10 +25,7 @@ class HoldIndex {
   }
 
   add (hold) {
-    for (const name of listNamesOf(hold)) {
-      if (this.#lists.has(name)) this.#lists.get(name).push(hold)
-      else this.#lists.set(name, [hold])
-    }
+    for (const name of listNamesOf(hold)) this.#lists.getOrInsert(name, []).push(hold)
   }
 
   delete (hold) {

@@ -33,7 +33,7 @@ class KeySet {
   ranges = [] // Disjoint and sorted.
 
   constructor (ranges = []) {
-    for (const [lower, upper] of [...ranges].sort(([a], [b]) => (a > b) - (a < b))) {
+    for (const [lower, upper] of ranges.toSorted(([a], [b]) => (a > b) - (a < b))) {
       if (lower >= upper) continue
       const last = this.ranges.at(-1)
       if (last === undefined || last[1] < lower) this.ranges.push([lower, upper])

@@ -117,10 +117,10 @@ class Transaction extends TransactionView {
   async discard () {
     return this[kState].discard()
   }
-}
 
-if (typeof Symbol.asyncDispose === 'symbol') {
-  Transaction.prototype[Symbol.asyncDispose] = Transaction.prototype.discard
+  [Symbol.asyncDispose] () {
+    return this.discard()
+  }
 }
 
 module.exports = { Transaction, TransactionView, kState }

@@ -42,7 +42,7 @@ function encodePart (part) {
   if (part === null) return [NULL]
   if (part === AFTER_ALL) return [ESCAPE]
   if (part instanceof Uint8Array) return encodeBytes(BYTES, part)
-  if (typeof part === 'string' && !/\p{Surrogate}/u.test(part)) return encodeBytes(TEXT, Buffer.from(part))
+  if (typeof part === 'string' && part.isWellFormed()) return encodeBytes(TEXT, Buffer.from(part))
   if (typeof part === 'bigint') return encodeInteger(part)
   if (typeof part === 'number') return encodeDouble(part)
   if (typeof part === 'boolean') return [part ? TRUE : FALSE]

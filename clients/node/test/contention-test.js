@@ -250,8 +250,8 @@ test('a body that reads another key in each attempt commits', async function (t)
 
 test('a transact passes a held write only if it was called before it and has other keys', async function (t) {
   const db = await openWithoutTimeouts(t)
-  let proceed, waiting
-  const held = new Promise((resolve) => { proceed = resolve })
+  let waiting
+  const { promise: held, resolve: proceed } = Promise.withResolvers()
   const write = key => db.transact(transaction => held.then(() => transaction.put(key, 'transact')))
   const [passing, overlapping] = [write('a'), write('b')]
   await starve(db, 'k', async () => {

@@ -3,7 +3,7 @@
 
 const test = require('tape')
 const { tupleEncoding, tupleRange } = require('..')
-const { codeOf, collect, contents } = require('./helpers')
+const { codeOf, contents } = require('./helpers')
 
 const HOUR = { expireAfter: 3_600_000 }
 
@@ -59,7 +59,7 @@ function testFeatures (open) {
     const snapshot = db.snapshot()
     await db.batch().put('a', '1', HOUR).del('b', { sublevel: users }).add('n', -1).append('s', 'x').write()
     await users.clear({ gte: 'c' })
-    const changes = await collect(db.changesSince(await snapshot.sequence(), { keyEncoding: 'utf8', valueEncoding: 'json' }))
+    const changes = await Array.fromAsync(db.changesSince(await snapshot.sequence(), { keyEncoding: 'utf8', valueEncoding: 'json' }))
     const [, , expires] = await db.iterator({ expiry: true }).next()
     t.same(changes.map(({ sequence, ...rest }) => rest), [
       { type: 'put', keyspace: undefined, key: 'a', value: 1, expires, endsBatch: false },
@@ -70,14 +70,14 @@ function testFeatures (open) {
     ])
     const { sequence } = changes.at(-1)
     await Promise.all(Array.from({ length: 1100 }, (_, i) => db.put(String(i), '', { sync: true })))
-    const later = await collect(db.changesSince(sequence))
+    const later = await Array.fromAsync(db.changesSince(sequence))
     t.is(later.length, 1100)
     t.ok(later.filter(change => change.endsBatch).length < 50, 'concurrent writes share syncs')
     const abandoned = db.changesSince(sequence)
     await abandoned.next()
     await db.close()
     await db.open()
-    t.is(await codeOf(collect(abandoned)), 'LEVEL_DATABASE_NOT_OPEN')
+    t.is(await codeOf(Array.fromAsync(abandoned)), 'LEVEL_DATABASE_NOT_OPEN')
   })
 
   test('tuple keys sort by their parts', async function (t) {

@@ -32,15 +32,9 @@ async function failure (work) {
 const codeOf = async work => (await failure(work)).code
 const contents = async level => Object.fromEntries(await level.iterator().all())
 
-async function collect (iterable) {
-  const items = []
-  for await (const item of iterable) items.push(item)
-  return items
-}
-
 // Resolves once the key has expired.
 async function expiry (level, key) {
   while (await level.has(key));
 }
 
-module.exports = { newPath, newDatabase, failure, codeOf, collect, contents, expiry }
+module.exports = { newPath, newDatabase, failure, codeOf, contents, expiry }

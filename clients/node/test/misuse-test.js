@@ -122,6 +122,23 @@ test('handles that outlive their database finish or report that they are closed'
   }
   main()`))
 
+// standard cannot parse `await using`, so this program is a string too.
+test('await using discards a transaction that was not committed', (t) => run(t, `
+  async function main () {
+    await using db = new FirnLevel(location)
+    async function write (key, commits) {
+      await using transaction = await db.transaction()
+      await transaction.put(key, '1')
+      if (commits) await transaction.commit()
+      return transaction
+    }
+    await write('a', true)
+    const code = await (await write('b', false)).commit().catch((error) => error.code)
+    const keys = await db.keys().all()
+    console.log(code === 'FIRN_TRANSACTION_NOT_OPEN' && keys.join() === 'a' ? 'right' : [code, keys])
+  }
+  main()`))
+
 test('an abandoned transaction is discarded, and one that is in use is not', (t) => run(t, `
   async function collectUntil (isDone) {
     while (!isDone()) {

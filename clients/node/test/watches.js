@@ -7,7 +7,7 @@ const { getEventListeners } = require('events')
 const { promisify } = require('util')
 const test = require('tape')
 const { tupleEncoding } = require('..')
-const { codeOf, collect, failure } = require('./helpers')
+const { codeOf, failure } = require('./helpers')
 
 const RETAINED = { changeRetention: 3_600_000 }
 const DONE = { value: undefined, done: true }
@@ -19,7 +19,7 @@ async function sequenceOf (db) {
 }
 
 // Resolves after a whole wait of another stream, so that the earlier streams are waiting too.
-const settle = async db => collect(db.changesSince(await sequenceOf(db), { prefix: 'none', wait: 1 }))
+const settle = async db => Array.fromAsync(db.changesSince(await sequenceOf(db), { prefix: 'none', wait: 1 }))
 
 function testWatches (open, locationOf) {
   test('a stream has the keys of its level and prefix, in the encodings of that level', async function (t) {
@@ -29,7 +29,7 @@ function testWatches (open, locationOf) {
     const start = await sequenceOf(db)
     await db.batch([['eu/0', 'x', db], ['eu/1', 1, orders], ['us/2', 2, orders], [['eu', 3], 'y', nested], [['eur'], 'z', nested]]
       .map(([key, value, sublevel]) => ({ type: 'put', key, value, sublevel })))
-    const read = async (level, options) => (await collect(level.changesSince(start, options)))
+    const read = async (level, options) => (await Array.fromAsync(level.changesSince(start, options)))
       .map(({ type, key, value, gte, lt }) => type === 'put' ? [key, value] : [gte.toString(), lt?.toString()])
     t.same(await read(db, { prefix: '' }), [['eu/0', 'x']])
     t.same((await read(db, { wait: 0 })).map(([key]) => Buffer.isBuffer(key)), Array(5).fill(true))
@@ -67,7 +67,7 @@ function testWatches (open, locationOf) {
     await stream.close()
     await db.put('other', '')
     const resumed = orders.changesSince(stream.sequence, { wait: 0.5 })
-    const [{ key, sequence }, ...rest] = await collect(resumed)
+    const [{ key, sequence }, ...rest] = await Array.fromAsync(resumed)
     t.same([key, rest, resumed.sequence > sequence], ['b', [], true])
     const dropped = orders.changesSince(resumed.sequence, { wait: Infinity })
     const last = dropped.next()
@@ -106,7 +106,7 @@ function testWatches (open, locationOf) {
     const start = await sequenceOf(db)
     const streams = Array.from({ length: 1000 }, () => db.changesSince(start, { prefix: 'k', wait: Infinity }))
     const steps = Promise.all(streams.map(stream => stream.next()))
-    t.same([await db.get('k'), await collect(db.changesSince(start)), await settle(db)], [undefined, [], []])
+    t.same([await db.get('k'), await Array.fromAsync(db.changesSince(start)), await settle(db)], [undefined, [], []])
     await db.put('k', 'v')
     t.ok((await steps).every(({ value }) => value.value === 'v'))
   })
