@@ -9,7 +9,10 @@ else()
   set(folder ${PROJECT_BINARY_DIR}/proto/python/firn)
   set(extras NO_EXTRAS)  # Neither link-time optimisation nor stripping.
 endif()
-find_package(Python 3.15 REQUIRED COMPONENTS Interpreter Development.Module)
+if(NOT CMAKE_CROSSCOMPILING)  # CMake would run the host's interpreter in the target's emulator.
+  set(interpreter Interpreter)
+endif()
+find_package(Python 3.15 REQUIRED COMPONENTS ${interpreter} Development.Module)
 find_package(pybind11 3.1 CONFIG REQUIRED)
 pybind11_add_module(firn_python ${extras}
   archive.cc async_database.cc async_loop.cc async_source.cc async_transactions.cc
