@@ -43,8 +43,8 @@ def texts_in(archive):
 @pytest.mark.parametrize("pattern, inside", [
     ("firn-*-linux-x86_64.tar.gz", "curl expat jemalloc libxcrypt nghttp2 node-llhttp openssl protozero"),
     ("firn-*-linux-aarch64.tar.gz", "curl expat jemalloc libxcrypt nghttp2 node-llhttp openssl protozero"),
-    ("firn-*-cp311-*x86_64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
-    ("firn-*-cp311-*aarch64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
+    ("firn-*x86_64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
+    ("firn-*aarch64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
     ("firn-level-*.tgz", "curl expat libstdc++ libzstd lz4 nghttp2 node-addon-api openssl protozero"),
     ("libfirn-*.tar.gz", "libprotozero-dev libxxhash-dev nlohmann-json3-dev")])
 def test_each_file_carries_the_licences_of_its_contents(pattern, inside):

@@ -47,8 +47,8 @@ def test_each_has_the_hashes_of_its_file_and_of_the_locked_inputs():
     ("firn-*-linux-x86_64.tar.gz", "curl expat jemalloc libstdc++ node-llhttp", "libc6 pybind11"),
     ("firn-*-image-x86_64.tar", "busybox-static curl jemalloc libc6 node-llhttp", "pybind11"),
     ("firn-*-image-aarch64.tar", "busybox-static curl jemalloc libc6 node-llhttp", "pybind11"),
-    ("firn-*-cp311-*x86_64.whl", "curl expat openssl pybind11", "auditwheel jemalloc"),
-    ("firn-*-cp311-*aarch64.whl", "curl expat openssl pybind11", "auditwheel jemalloc"),
+    ("firn-*x86_64.whl", "curl expat openssl pybind11", "auditwheel jemalloc"),
+    ("firn-*aarch64.whl", "curl expat openssl pybind11", "auditwheel jemalloc"),
     ("firn-level-*.tgz", "curl node-addon-api node-api-headers", "jemalloc pybind11"),
     ("libfirn-*.tar.gz", "libprotozero-dev libxxhash-dev", "curl libcli11-dev"),
     ("firn_*.deb", "libasio-dev libcli11-dev", "curl openssl")])
@@ -58,7 +58,7 @@ def test_each_lists_the_contents_of_its_file(pattern, inside, outside):
 
 
 @pytest.mark.parametrize("machine, platform", [("x86_64", "linux-64"), ("aarch64", "linux-aarch64")])
-@pytest.mark.parametrize("pattern", ["firn-*-cp311-*{}.whl", "firn-*-linux-{}.tar.gz", "firn-*-image-{}.tar"])
+@pytest.mark.parametrize("pattern", ["firn-*{}.whl", "firn-*-linux-{}.tar.gz", "firn-*-image-{}.tar"])
 def test_binary_inputs_are_those_for_the_machine(pattern, machine, platform):
     purls = [each["purl"] for each in sbom_of(released(pattern.format(machine)))["components"]]
     assert [platform in purl for purl in purls if purl.startswith("pkg:conda/")] == [True] * 2
