@@ -56,6 +56,7 @@ class BareDebian:
 
     def __init__(self, root):
         self.root = pathlib.Path(root)
+        self.mounts = {}  # Read-only folders of the host, by their paths in this system.
 
     @classmethod
     def make(cls, root, suite=DEBIAN_12):
@@ -65,13 +66,16 @@ class BareDebian:
 
     def copy(self, root):
         run("cp", "--archive", "--reflink=auto", self.root, root)
-        return BareDebian(root)
+        system = BareDebian(root)
+        system.mounts |= self.mounts
+        return system
 
     def words(self, *options):
         """Returns the command prefix that runs a program in this system."""
         own = [] if HAS_SERVICE_MANAGER else ["--keep-unit"]
+        mounts = [f"--bind-ro={folder}:{path}" for path, folder in self.mounts.items()]
         return ["systemd-nspawn", "--quiet", "--register=no", *own, "--resolv-conf=off",
-                "--timezone=off", f"--directory={self.root}", *options]
+                "--timezone=off", f"--directory={self.root}", *mounts, *options]
 
     def run(self, *words, environment=None, user="root", options=()):
         """Runs a command with the host's network, so that it can download packages."""
@@ -144,8 +148,8 @@ class Container:
     def words(self, *words, user="root", environment=None):
         variables = [f"{name}={value}" for name, value in (environment or {}).items()]
         return ["nsenter", f"--target={self.leader}", "--mount", "--uts", "--ipc", "--net", "--pid",
-                "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", *variables,
-                "runuser", f"--user={user}", "--", *words]
+                "env", "-i", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8",
+                *variables, "runuser", f"--user={user}", "--", *words]
 
     def run(self, *words, **where):
         """Runs a command in the container. It must succeed."""

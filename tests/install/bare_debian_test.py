@@ -12,6 +12,7 @@ import pytest
 
 import install_page
 import rows
+import toolchains
 from bare_debian import BareDebian, Container, Unavailable, run
 from clone import ROOT, clean_clone
 from dockerfile import Image
@@ -19,8 +20,8 @@ from waiting import LONG_SECONDS_MAX, until
 
 EXPOSURE_MAX = 20  # Out of 100, as scored by `systemd-analyze security`.
 SHELLS = ("bash-completion", "fish", "zsh")
-COMPILING = ("cmake", "g++", "make", "pkg-config")
-SERVICE = ("dbus", "man-db", "systemd-sysv")
+COMPILING = ("g++", "make", "pkg-config")  # The packages are for Debian's own compiler.
+SERVICE = ("dbus", "man-db", "procps", "systemd-sysv")
 # Triggers completion in a pseudo-terminal and waits for the output.
 ZSH = r"""
 zmodload zsh/zpty
@@ -100,6 +101,7 @@ class TestInstalled:
         system.install(cls.program)
         cls.version = system.run("firn", "--version")
         system.install(*others, *SHELLS, *COMPILING, *SERVICE)
+        toolchains.add_cmake(system)
         shutil.copytree(ROOT / "tests/install/consumer", system.root / "consumer")
         shutil.copytree(rows.PROGRAMS, system.root / "rows")
         page = (ROOT / "docs/library/cpp.md").read_text("utf-8")

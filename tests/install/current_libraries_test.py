@@ -9,9 +9,11 @@ import pytest
 
 from clone import ROOT
 from shared_object import dynamic, run
+from toolchains import VERSIONS, install_from_conda
 
 # llhttp and protozero come from the host.
-PACKAGES = """gcc_linux-64 gxx_linux-64 cmake ninja pkg-config libprotobuf>=7.35 asio
+PACKAGES = f"""gcc_linux-64>={VERSIONS["GCC"]} gxx_linux-64>={VERSIONS["GCC"]} cmake>={VERSIONS["CMake"]}
+    ninja pkg-config libprotobuf>=7.35 asio
     cli11 expat jemalloc leveldb libcurl libedit libnghttp2 libxcrypt lz4-c nlohmann_json openssl
     simdjson snappy spdlog tomlplusplus xxhash yaml zlib zstd""".split()
 TESTS = (("smoke/serve_test.py",), ("smoke/tls_test.py",), ("etcd/gateway_test.py",),
@@ -22,7 +24,7 @@ def test_the_server_builds_and_serves(tmp_path):
     if not shutil.which("micromamba"):
         pytest.skip("needs micromamba")
     prefix, build = tmp_path / "prefix", tmp_path / "build"
-    run("micromamba", "create", "-y", "-p", prefix, "-c", "conda-forge", *PACKAGES)
+    install_from_conda(prefix, *PACKAGES)
     shutil.copytree("/usr/include/protozero", prefix / "include/protozero")
     cmake = ("micromamba", "run", "-p", prefix, "cmake")
     run(*cmake, "-S", ROOT, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",

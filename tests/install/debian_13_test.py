@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/install.md and the README on a minimal Debian 13, which has nothing but git and the repository."""
+"""Follows docs/install.md and the README on a minimal Debian 13, which has nothing but git, GCC, CMake
+and the repository."""
 import re
 
 import pytest
 
 import install_page
+import toolchains
 from bare_debian import DEBIAN_13, BareDebian, Container, Unavailable
 from clone import ROOT, clean_clone
 
@@ -18,6 +20,8 @@ def test_the_first_command_serves_a_put_and_a_get(tmp_path):
     clean_clone(system.root / "repository")
     system.run("apt-get", "update")
     system.install("git")
+    toolchains.add_gcc(system)
+    toolchains.add_cmake(system)
     command = install_page.command("the server", "file:///repository")
     # This downloads, so it has the host's network. The server then gets a network of its own.
     output = system.run("sh", "-ec", f"cd /; {command} --help")

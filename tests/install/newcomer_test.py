@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows each language's page on a minimal Debian 12 that has only the packages which the page names,
-and ccache for share_objects.sh."""
+"""Follows each language's page on a minimal Debian 12 that has only the toolchains and packages which
+the page names, and ccache for share_objects.sh."""
 import os
 import re
 import shutil
@@ -10,6 +10,7 @@ import pytest
 import install_page
 import rows
 import rust_project
+import toolchains
 from bare_debian import BareDebian, Unavailable, run
 from clone import ROOT, clean_clone
 
@@ -20,19 +21,19 @@ CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 class Newcomer:
     """Works in /srv, beside a clean clone."""
 
-    def __init__(self, system, page, packages=()):
+    def __init__(self, system, page, packages):
         self.system, self.home = system, system.root / "srv"
         self.text = (ROOT / f"docs/library/{page}.md").read_text("utf-8")
         clean_clone(self.home / "firn-source")
         shutil.copytree(rows.PROGRAMS, self.home, dirs_exist_ok=True)
-        own = " ".join(re.findall(r"sudo apt-get install ([^#\n]*)", self.text))
-        system.install("ccache", *packages, *own.split())
-        if (system.root / CERTIFICATES[1:]).exists():  # The host may reach registries by a proxy.
-            shutil.copy(CERTIFICATES, system.root / CERTIFICATES[1:])
+        system.install("ccache", *packages)
+        (system.root / CERTIFICATES[1:]).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(CERTIFICATES, system.root / CERTIFICATES[1:])  # The host may reach registries by a proxy.
 
     def run(self, commands):
         environment = {name: os.environ[name] for name in SHARING}
         environment |= {"CCACHE_DIR": run("ccache", "--get-config=cache_dir").strip(),
+                        "CCACHE_COMPILERCHECK": "%compiler% --version",  # Its file is new in each system.
                         "PIP_CERT": CERTIFICATES, "NODE_EXTRA_CA_CERTS": CERTIFICATES}
         folders = [environment["CCACHE_DIR"], environment["FIRN_SHARED_OBJECTS"]]
         for folder in folders:
@@ -65,8 +66,15 @@ def _system(bare, tmp_path):
     shutil.rmtree(tmp_path / "newcomer")
 
 
+def builder(system, page):
+    """Returns a newcomer who has what docs/install.md names for every build."""
+    toolchains.add_gcc(system)
+    toolchains.add_cmake(system)
+    return Newcomer(system, page, install_page.packages("every build"))
+
+
 def test_cpp(system):
-    user = Newcomer(system, "cpp", install_page.packages("every build"))
+    user = builder(system, "cpp")
     paths = user.commands("Set the search paths")
     user.run(f"{user.commands('Install the library')}{paths}"
              "g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")
@@ -75,7 +83,7 @@ def test_cpp(system):
 
 def add_feature(system, packages, option):
     """Installs the library with a feature, for which CMake must first ask for exactly these packages."""
-    user = Newcomer(system, "cpp", install_page.packages("every build"))
+    user = builder(system, "cpp")
     configure = "cmake -S firn-source -B probe -DFIRN_SERVER=OFF -DFIRN_TESTS=OFF"
     assert set(packages) <= set(user.run(configure).split())
     refusal = user.run(f"! {configure} {option} >/dev/null")
@@ -101,21 +109,25 @@ def test_buckets_and_then_encryption(system):
 
 
 def test_python(system):
-    user = Newcomer(system, "python", install_page.packages("every build"))
+    user = builder(system, "python")
+    toolchains.add_python(system)
     user.run(user.commands("Install the package"))
     user.check("venv/bin/python rows.py")
 
 
 @pytest.mark.parametrize("way", ["from_git", "from_checkout"])
 def test_nodejs(system, way):
-    user = Newcomer(system, "nodejs", install_page.packages("every build"))
+    user = builder(system, "nodejs")
+    toolchains.add_nodejs(system)
     user.run(install_page.command("Node.js", "file:///srv/firn-source") if way == "from_git"
              else user.commands("Install the package"))
     user.check("node rows.mjs")
 
 
 def test_rust(system):
-    user = Newcomer(system, "rust")
+    user = Newcomer(system, "rust", ["libc6-dev"])
+    toolchains.add_gcc(system)
+    toolchains.add_rust(system)
     user.run("cargo init --name=app --vcs=none app; mkdir app/examples; mv rows.rs app/examples")
     with open(user.home / "app/Cargo.toml", "a", encoding="utf-8") as manifest:
         manifest.write(rust_project.FROM_GIT.replace("/path/to/firn", "/srv/firn-source") + "\n")
