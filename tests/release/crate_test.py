@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The crate, offline, with Debian 13's Rust and no other tool than a C++ compiler."""
+"""The crate, offline, on Debian 13 with no other tools than Rust and a C++ compiler."""
 import shutil
 
 import rows
 import rust_project
+import toolchains
 from bare_debian import DEBIAN_13
 from namespaces import private_network
 from released import User
 
 
 def test_it_builds_offline_from_vendored_crates(bare, tmp_path):
-    user = User(bare(DEBIAN_13).copy(tmp_path / "system"), "ca-certificates", "cargo", "g++")
+    user = User(bare(DEBIAN_13).copy(tmp_path / "system"), "ca-certificates", "libc6-dev")
+    toolchains.add_gcc(user.system)
+    toolchains.add_rust(user.system)
     assert not {"cmake", "make"} & {path.rpartition("/")[2] for path in user.compilers()}
     user.shell('cargo init --name=app --vcs=none; tar -xf release/firn-*.crate; echo "$LINE" >>Cargo.toml;'
                "mkdir .cargo; cargo vendor >config.toml; mv config.toml .cargo; rm -r ~/.cargo",

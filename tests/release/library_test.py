@@ -5,6 +5,7 @@ import shutil
 import install_page
 import node_url
 import rows
+import toolchains
 from bare_debian import DEBIAN_12
 from clone import ROOT
 from pages import sections
@@ -43,7 +44,7 @@ def link_with_cmake(user, source, target):
 
 
 def test_programs_link_the_unpacked_libraries_in_each_way_of_the_manual(system):
-    """Packages come as late as possible, or they would hide one that a row lacks. CMake itself needs libcurl."""
+    """Packages come as late as possible, or they would hide one that a row lacks."""
     programs = [(install_page.library("directories"), "rows.cc", check_directory),
                 (install_page.library("also clusters"), "main.c", check_cluster),
                 (install_page.library("also buckets and encryption"), "bucket.cc", check_bucket)]
@@ -54,7 +55,8 @@ def test_programs_link_the_unpacked_libraries_in_each_way_of_the_manual(system):
         compiler = "gcc" if source.endswith(".c") else "g++ -std=c++20"
         shell(user, f"{compiler} {source} -o app $(pkg-config --cflags --libs {library.pkg_config})")
         check(user)
-    system.install("cmake", "make")
+    system.install("make")
+    toolchains.add_cmake(system)
     for library, source, check in programs:
         link_with_cmake(user, source, library.shared_target)
         check(user)

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The package for Node.js, with Debian's own Node.js."""
+"""The package for Node.js, with the oldest Node.js that it supports."""
 import shlex
 import shutil
 
 import node_url
 import rows
-from bare_debian import DEBIAN_12, mirror, run
+import toolchains
+from bare_debian import run
 from pages import sections
-from released import RELEASE, User, emulator
+from released import EMULATOR, RELEASE, User
 from site_with_bucket import Site
 
 ARCHIVING = """
@@ -22,7 +23,8 @@ await second.close()
 
 
 def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_path):
-    user = User(system, "ca-certificates", "npm")
+    user = User(system, "ca-certificates")
+    toolchains.add_nodejs(system)
     assert user.compilers() == []
     user.follow("Node.js")
     rows.check_stores_and_reads(user.shell, "node rows.mjs", user.folder)
@@ -37,18 +39,14 @@ def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
         assert user.shell("node archiving.mjs", URL=site.url("node"), **site.environment) == "hello\n"
 
 
-def unpack_node_for_arm64(root):
+def install_node_for_arm64(folder):
     """Returns the command that runs it."""
-    run("debootstrap", "--arch=arm64", "--variant=minbase", "--include=nodejs", "--download-only",
-        DEBIAN_12, root, mirror())
-    for package in root.glob("var/cache/apt/archives/*.deb"):
-        if package.name.startswith(("lib", "node", "zlib")):
-            run("dpkg-deb", "--extract", package, root)
-    return shlex.join([*emulator(root), f"{root}/usr/bin/node"])
+    toolchains.install_from_conda(folder, "--platform", "linux-aarch64", f"nodejs={toolchains.VERSIONS['Node.js']}")
+    return shlex.join([*EMULATOR, f"{folder}/bin/node"])
 
 
 def test_the_same_package_runs_on_arm64(tmp_path):
-    node = unpack_node_for_arm64(tmp_path / "debian")
+    node = install_node_for_arm64(tmp_path / "node")
     (tmp_path / "release").symlink_to(RELEASE)
     shutil.copy(rows.PROGRAMS / "rows.mjs", tmp_path)
 

@@ -9,6 +9,7 @@ import pytest
 
 import node_url
 import rows
+import toolchains
 from bare_debian import run
 from released import DIST, EMULATOR, RELEASE, User, released
 from servers import Firn
@@ -27,7 +28,8 @@ WHEELS = {"-".join(re.search(r"-(cp\d+)-.*_(x86_64|aarch64)\.whl", file.name).gr
 
 
 def test_pip_installs_without_a_compiler_and_the_package_archives(system, tmp_path):
-    user = User(system, "ca-certificates", "python3-venv")
+    user = User(system, "ca-certificates")
+    toolchains.add_python(system)
     assert user.compilers() == []
     user.follow("Python")
     user.shell("venv/bin/pip uninstall --yes grpcio protobuf")  # Only the client needs them.
@@ -42,7 +44,8 @@ def test_pip_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
 
 
 def test_the_manuals_packages_suffice_for_the_client(system):
-    user = User(system, "ca-certificates", "python3-venv")
+    user = User(system, "ca-certificates")
+    toolchains.add_python(system)
     user.follow("Python")
     with node_url.expecting_put() as url:
         user.shell('venv/bin/python -c "$PROGRAM"', PROGRAM=(
@@ -75,11 +78,10 @@ def test_each_wheel_stores_rows_opens_a_url_and_archives(name, tmp_path):
                      AWS_CA_BUNDLE=str(site.folder / "ca.pem"), **site.environment) == "hello\n"
 
 
-@pytest.mark.parametrize("tag", ["cp311", "cp315"])
-def test_the_client_reaches_a_node(tag, tmp_path):
+def test_the_client_reaches_a_node(tmp_path):
     environment = {**os.environ, "PYTHONPATH": ""}
-    run(DIST / f"x86_64/python-3.{tag[3:]}/bin/python3", "-m", "venv", tmp_path / "venv")
-    run(tmp_path / "venv/bin/pip", "install", f"{released(f'*-{tag}-*x86_64.whl')}[cluster]",
+    run(DIST / f"x86_64/python-{toolchains.VERSIONS['Python']}/bin/python3", "-m", "venv", tmp_path / "venv")
+    run(tmp_path / "venv/bin/pip", "install", f"{released('firn-*x86_64.whl')}[cluster]",
         env=environment)
     with Firn() as node:
         program = (f"import firn; client = firn.SyncClient(['{node.addresses['client']}']);"

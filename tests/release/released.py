@@ -24,12 +24,8 @@ def sysroot(machine):
     return DIST / machine / f"gcc/{machine}-conda-linux-gnu/sysroot"
 
 
-def emulator(root):
-    """Runs a program for arm64 with the libraries in `root`, and with an old processor's instructions only."""
-    return "qemu-aarch64", "-cpu", "cortex-a53", "-L", str(root)
-
-
-EMULATOR = emulator(sysroot("aarch64"))
+# Runs a program for arm64 with that glibc, and with an old processor's instructions only.
+EMULATOR = "qemu-aarch64", "-cpu", "cortex-a53", "-L", str(sysroot("aarch64"))
 
 
 class User:
