@@ -8,6 +8,7 @@ and misses the compilers and servers that have groups of their own.
 """
 
 import contextlib
+import ctypes
 import os
 import pathlib
 import select
@@ -15,6 +16,15 @@ import signal
 import sys
 
 GRACE_SECONDS = 20
+# A Python that was built for an old C library lacks os.pidfd_open, as conda-forge's does.
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+def handle_of(pid: int) -> int:
+    handle: int = LIBC.pidfd_open(pid, 0)
+    if handle < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return handle
 
 
 def tree_of(root: int) -> dict[int, str]:
@@ -38,8 +48,7 @@ def has_exited(handle: int, seconds: float) -> bool:
 
 
 def send(handle: int, number: signal.Signals) -> None:
-    with contextlib.suppress(ProcessLookupError, PermissionError):
-        signal.pidfd_send_signal(handle, number)
+    LIBC.pidfd_send_signal(handle, number, None, 0)  # It fails if the process is gone, or is root's.
 
 
 def end_tree(root: int) -> None:
@@ -48,7 +57,7 @@ def end_tree(root: int) -> None:
     while running := [pid for pid in tree_of(root) if pid not in handles]:
         for pid in running:
             with contextlib.suppress(ProcessLookupError):
-                handles[pid] = os.pidfd_open(pid)
+                handles[pid] = handle_of(pid)
                 send(handles[pid], signal.SIGSTOP)
     lane = handles.pop(root, None)
     for handle in handles.values():
@@ -65,7 +74,7 @@ def end_tree(root: int) -> None:
 
 def main(seconds: float, root: int, mark: pathlib.Path) -> None:
     try:
-        lane = os.pidfd_open(root)
+        lane = handle_of(root)
     except ProcessLookupError:
         return
     while not has_exited(lane, seconds):

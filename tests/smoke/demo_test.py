@@ -2,7 +2,6 @@
 """firn demo: scripts, reported totals and process cleanup."""
 import os
 import re
-import select
 import signal
 import subprocess
 import urllib.request
@@ -10,6 +9,7 @@ import urllib.request
 import pytest
 
 from program import COMMAND_SECONDS_MAX, PROGRAM, try_run
+from waiting import until
 
 
 def processes_of(directory):
@@ -75,14 +75,10 @@ def test_killing_the_demo_kills_its_nodes(data):
                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
     with demo:
         assert "node 1 serves" in demo.stdout.readline()
-        node, = [process for process in processes_of(data) if process != demo.pid]
-        ended = os.pidfd_open(node)
-        try:
-            demo.kill()
-            demo.wait(COMMAND_SECONDS_MAX)
-            assert select.select([ended], [], [], COMMAND_SECONDS_MAX)[0]
-        finally:
-            os.close(ended)
+        assert len(processes_of(data)) == 2
+        demo.kill()
+        demo.wait(COMMAND_SECONDS_MAX)
+        until(lambda: not processes_of(data), "the node has exited")
 
 
 def test_rejects_invalid_arguments(data):
