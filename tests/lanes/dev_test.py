@@ -399,6 +399,15 @@ def test_a_moved_or_copied_checkout_builds_its_own_sources(dev, tmp_path, comman
     assert code == 7 and output.count("the checkout has moved") == 1
 
 
+def test_a_build_folder_follows_the_compiler_on_the_path(dev, tmp_path):
+    (tmp_path / "main.cc").write_text("int main() { return __GNUC__ >= 16 ? 7 : 1; }\n")
+    (tmp_path / "CMakeLists.txt").write_text("project(p CXX)\nadd_executable(app main.cc)\n")
+    shutil.copy(ROOT / "CMakePresets.json", tmp_path)
+    code, output = dev("""mkdir old; ln -s /usr/bin/g++ old; (PATH=$PWD/old:$PATH; compile program app)
+        compile program app; compile program app; build/program/app""")
+    assert code == 7 and output.count("the toolchain has changed") == 1
+
+
 def test_without_root_or_sudo_the_missing_packages_are_named(dev):
     code, output = dev("""id() { echo 1000; }; dpkg-query() { :; }; apt-get() { :; }
         grep() { false; }; PATH=
@@ -419,7 +428,7 @@ def test_without_a_clone_packages_get_a_time_and_lint_says_what_it_needs(dev):
 
 
 @pytest.mark.parametrize("program, answer, status, said", [
-    ("cargo", "echo cargo 1.100.1", 0, ""), ("node", "echo v27.0.0", 0, ""),
+    ("cargo", "echo cargo 1.100.1", 0, ""), ("javac", "echo javac 25", 0, ""),
     ("go", '[ $1 = version ] && echo go version go1.27.5', 0, ""),
     ("cargo", "echo cargo 1.99.0", 1, "needs Rust 1.100 or later, but"),
     ("g++", "echo 'g++ (Debian 12.2.0-14) 12.2.0'", 1, "tools/g++ is 12.2.0: put a newer one first on PATH"),
@@ -433,11 +442,12 @@ def test_a_missing_or_old_toolchain_is_named(dev, tmp_path, program, answer, sta
     assert code == status and said in output
 
 
-def test_pythons_packages_are_installed_again_only_after_a_change_or_a_move(dev, tmp_path):
+def test_pythons_packages_are_installed_again_only_after_a_change(dev, tmp_path):
     (tmp_path / "old").mkdir()
     (tmp_path / "old/pyproject.toml").write_text("[dependency-groups]\ntest = []\n")
-    code, output = dev("""in_clone() ( PATH=$PWD/build/python/bin:$PATH; provide_python test; echo "$1"; )
+    code, output = dev("""in_clone() ( provide_python test; echo "$1"; )
         cd old; in_clone first; in_clone same; touch -d @1 build/python/test.installed; in_clone changed
-        cd ..; mv old new; cd new; in_clone moved; build/python/bin/pip --version""")
-    steps = re.findall("installing|first|same|changed|moved", output)
-    assert code == 0 and steps == ["installing", "first", "same", "installing", "changed", "installing", "moved"]
+        cd ..; mv old new; cd new; in_clone moved; build/python/bin/pip --version
+        sed -i 's/Python .*/Python 3.11.2/' build/python/origin; in_clone upgraded""")
+    steps = " ".join(re.findall("installing|first|same|changed|moved|upgraded", output))
+    assert code == 0 and steps == "installing first same installing changed installing moved installing upgraded"

@@ -8,7 +8,7 @@ declare -A TOOLCHAINS=(
   [node]='Node.js 26' [javac]='Java 25' [mvn]='Maven 3.10'
 )
 
-export PATH=$PWD/build/python/bin:$PATH:$PWD/build/etcd/usr/bin:$PWD/build/proxies/usr/sbin
+export PATH=$PATH:$PWD/build/etcd/usr/bin:$PWD/build/proxies/usr/sbin
 export PATH=$PATH:$PWD/build/minio/bin:$PWD/build/weed/bin:$PWD/build/helm/bin
 
 require_programs() { # of TOOLCHAINS: fails unless the first of each name on PATH is recent enough
@@ -17,25 +17,29 @@ require_programs() { # of TOOLCHAINS: fails unless the first of each name on PAT
     needed=${TOOLCHAINS[$program]}
     path=$(command -v "$program") || fail "this command needs $needed or later: install it, and put $program on PATH"
     said=$("$program" --version 2>/dev/null || "$program" version 2>&1) || fail "$path does not run: $said"
-    [[ $said =~ [0-9]+([.][0-9]+)+ ]] || fail "$path does not say its version: $said"
+    [[ $said =~ [0-9]+([.][0-9]+)+|[0-9]+$ ]] || fail "$path does not say its version: $said"
     printf '%s\n' "${needed#* }" "${BASH_REMATCH[0]}" | sort -CV ||
       fail "this command needs $needed or later, but $path is ${BASH_REMATCH[0]}: put a newer one first on PATH"
   done
 }
 
-provide_python() { # GROUP: installs that dependency group of pyproject.toml in build/python
-  local done=build/python/$1.installed
-  [ "$done" -nt pyproject.toml ] && grep -qsxF "$PWD" "$done" && [ -x build/python/bin/python3 ] && return
-  say "installing Python's packages"
-  # An environment works only in its own place, and only while its interpreter exists.
-  [ -x build/python/bin/python3 ] && grep -qsxF "$PWD" build/python/*.installed || rm -rf build/python
-  hash -r
+provide_python() { # GROUP: installs that dependency group of pyproject.toml in build/python, first on PATH
+  local folder=$PWD/build/python origin
   require_programs python3
-  [ -d build/python ] || python3 -m venv build/python
-  hash -r
+  # An environment works only in its own place, and only with the interpreter that made it.
+  origin="$folder $(python3 --version)"
+  if ! [ -x "$folder/bin/python3" ] || ! grep -qsxF "$origin" "$folder/origin"; then
+    rm -rf "$folder"
+    hash -r
+    python3 -m venv "$folder"
+    echo "$origin" >"$folder/origin"
+  fi
+  PATH=$folder/bin:$PATH
+  [ "$folder/$1.installed" -nt pyproject.toml ] && return
+  say "installing Python's packages"
   # The drop-in for LevelDB needs a plyvel that links the system's library.
   python3 -m pip install --quiet --no-binary plyvel --group "$1"
-  echo "$PWD" >"$done"
+  touch "$folder/$1.installed"
 }
 
 provide_program() { # PROGRAM PACKAGE...: installs the packages unless PATH has the program
