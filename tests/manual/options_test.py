@@ -102,7 +102,7 @@ def test_enumerations_have_the_same_values_everywhere():
         values = str([value[1:-1].lower() for value, _ in generate.declarations(body)])
         listed = values[1:-1].replace("'", '"')
         assert f"k{name}Names[] = {{{listed}}};" in TABLE
-        assert f"_{name} = typing.Literal[{listed}]" in STUB
+        assert f"_{name} = typing.Literal[{listed}]" in STUB + generate.source("clients/python/firn/_arguments.py")
 
 
 def test_reference_is_current():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The package for Node.js, with the oldest Node.js that it supports."""
+"""The package for Node.js, with the oldest Node.js that it supports on x86-64."""
 import shlex
 import shutil
 
@@ -40,8 +40,9 @@ def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
 
 
 def install_node_for_arm64(folder):
-    """Returns the command that runs it."""
-    toolchains.install_from_conda(folder, "--platform", "linux-aarch64", f"nodejs={toolchains.VERSIONS['Node.js']}")
+    """Returns the command that runs it. It is conda-forge's newest, which can lag behind for arm64.
+    Only the native module differs by machine, and Node-API is the same in all versions."""
+    toolchains.install_from_conda(folder, "--platform", "linux-aarch64", "nodejs")
     return shlex.join([*EMULATOR, f"{folder}/bin/node"])
 
 
