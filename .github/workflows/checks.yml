@@ -54,9 +54,6 @@ jobs:
           for name in gcc-ar gcc-nm gcc-ranlib gcov; do ln -s "$prefix-$name" "/usr/local/bin/$name"; done
           echo /opt/gcc/lib >/etc/ld.so.conf.d/00-gcc.conf
           ldconfig
-          # Clang 22, which ./dev installs, then reads the same libstdc++ headers as GCC.
-          mkdir -p /usr/lib/llvm-22/bin
-          echo "--gcc-install-dir=$(dirname "$(gcc -print-libgcc-file-name)")" >/usr/lib/llvm-22/bin/x86_64-pc-linux-gnu.cfg
         shell: bash
       # The builds of actions/setup-python are for the runner's Ubuntu, whose glibc is newer than the container's.
       - name: Install CMake and Python
