@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Certificates that are revoked while they are in use, and those that a peer cannot use."""
+import concurrent.futures
 import contextlib
 import pathlib
 import socket
@@ -60,7 +61,9 @@ def test_a_revoked_client_loses_its_connections_on_every_port(tmp_path: pathlib.
         assert all(map(is_served, good + revoked))
         revoke(tmp_path, "bob")
         until(lambda: node.log().count(CLOSED) == len(ports), "a line for each port", node)
-        assert not any(map(is_served, revoked))
+        # Python leaves a broken pipe among its thread's OpenSSL errors, where another socket's read finds it.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            assert not any(pool.map(is_served, revoked))
         assert all(map(is_served, good))
 
 

@@ -326,7 +326,7 @@ def test_the_quick_tests_install_no_linter_and_no_go(dev):
 def test_without_apt_the_build_starts_and_names_a_missing_library(dev, tmp_path, library, status, said):
     (tmp_path / "main.cc").write_text("int main() {}\n")
     (tmp_path / "CMakeLists.txt").write_text(
-        f"project(p CXX)\nfind_package(PkgConfig)\npkg_check_modules(it REQUIRED {library})\n"
+        f"cmake_minimum_required(VERSION 4.4)\nproject(p CXX)\nfind_package(PkgConfig)\npkg_check_modules(it REQUIRED {library})\n"
         "add_executable(firn_cli main.cc)\n")
     shutil.copy(ROOT / "CMakePresets.json", tmp_path)
     code, output = dev("""mkdir tools; ln -s /usr/bin/* tools; rm tools/apt* tools/dpkg*
@@ -346,7 +346,7 @@ def test_ci_runs_the_tests_and_then_the_release_check(dev, lanes, failing, statu
 def test_a_warning_fails_the_tests_but_not_the_program_that_they_share(dev, tmp_path):
     (tmp_path / "main.cc").write_text("int main() { int unused; }\n")
     (tmp_path / "CMakeLists.txt").write_text(
-        "project(p CXX)\nadd_compile_options(-Wall)\nadd_executable(firn_cli main.cc)\n")
+        "cmake_minimum_required(VERSION 4.4)\nproject(p CXX)\nadd_compile_options(-Wall)\nadd_executable(firn_cli main.cc)\n")
     shutil.copy(ROOT / "CMakePresets.json", tmp_path)
     nothing = "install_packages() { :; }; provide_llhttp() { :; }; provide_node_modules() { :; }"
     code, output = dev("build_program", stand_ins=nothing)
@@ -380,7 +380,7 @@ def test_clones_share_sanitized_objects_unless_their_precompiled_headers_differ(
         (root / "value.h").write_text(f"#define VALUE {value}\n")
         (root / "main.cc").write_text("int main() { return VALUE; }\n")
         (root / "CMakeLists.txt").write_text(
-            "project(p CXX)\nadd_executable(app main.cc)\ntarget_include_directories(app PRIVATE .)\n"
+            "cmake_minimum_required(VERSION 4.4)\nproject(p CXX)\nadd_executable(app main.cc)\ntarget_include_directories(app PRIVATE .)\n"
             "target_precompile_headers(app PRIVATE <value.h>)\n")
         code, output = dev(f"""export CCACHE_DIR=$PWD/cache; cd {clone}; CCACHE_BASEDIR=$PWD
             compile tsan app; ccache --print-stats; build/tsan/app""")
@@ -392,7 +392,7 @@ def test_clones_share_sanitized_objects_unless_their_precompiled_headers_differ(
 def test_a_moved_or_copied_checkout_builds_its_own_sources(dev, tmp_path, command):
     (tmp_path / "old").mkdir()
     (tmp_path / "old/main.cc").write_text("int main() {}\n")
-    (tmp_path / "old/CMakeLists.txt").write_text("project(p CXX)\nadd_executable(app main.cc)\n")
+    (tmp_path / "old/CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(p CXX)\nadd_executable(app main.cc)\n")
     shutil.copy(ROOT / "CMakePresets.json", tmp_path / "old")
     code, output = dev(f"""mv cmake old; (cd old; compile program app); {command} old new; cd new
         echo 'int main() {{ return 7; }}' >main.cc; compile program app; build/program/app""")
@@ -401,7 +401,7 @@ def test_a_moved_or_copied_checkout_builds_its_own_sources(dev, tmp_path, comman
 
 def test_a_build_folder_follows_the_compiler_on_the_path(dev, tmp_path):
     (tmp_path / "main.cc").write_text("int main() { return __GNUC__ >= 16 ? 7 : 1; }\n")
-    (tmp_path / "CMakeLists.txt").write_text("project(p CXX)\nadd_executable(app main.cc)\n")
+    (tmp_path / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(p CXX)\nadd_executable(app main.cc)\n")
     shutil.copy(ROOT / "CMakePresets.json", tmp_path)
     code, output = dev("""mkdir old; ln -s /usr/bin/g++ old; (PATH=$PWD/old:$PATH; compile program app)
         compile program app; compile program app; build/program/app""")

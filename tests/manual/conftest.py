@@ -12,7 +12,7 @@ from pages import Shell
 
 @pytest.fixture(name="shell")
 def _shell(tmp_path: pathlib.Path) -> Iterator[Shell]:
-    with Shell(tmp_path, pathlib.Path("/usr/bin")) as shell:
+    with Shell(tmp_path) as shell:
         yield shell
 
 

@@ -3,7 +3,6 @@
 import concurrent.futures
 import json
 import os
-import pathlib
 import random
 import re
 import shlex
@@ -184,7 +183,7 @@ def test_wrong_arguments_write_nothing(db):
 def test_the_page_prints_what_its_comments_say(tmp_path, on_server):
     choice, *programs = sections("data/recipes.md").values()
     save_files("data/recipes.md", tmp_path)
-    with Shell(tmp_path, pathlib.Path("/usr/bin")) as shell:
+    with Shell(tmp_path) as shell:
         shell.run(f"export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH={shlex.quote(os.environ['PYTHONPATH'])}")
         if on_server:
             shell.run("firn serve --data node --ready-file ready &>node.log &")
