@@ -41,6 +41,7 @@ def _project(clone, tmp_path_factory):
     built, project = tmp_path_factory.mktemp("built"), tmp_path_factory.mktemp("project")
     succeed("package", "--no-verify", "--locked", f"--target-dir={built}", cwd=clone / "clients/rust")
     rust_project.create(project, rust_project.FROM_RELEASE + OTHER_CRATES)
+    (project / "src/main.rs").write_text(f"{rust_project.PROGRAM}\nuse {{lz4 as _, zstd as _}};\n", "utf-8")
     unpack, = re.findall(r"(?m)^tar .*", rust_project.PAGE)
     subprocess.run(unpack.replace("/path/to/release", str(built / "package")).split(), cwd=project, check=True)
     (project / ".cargo").mkdir()

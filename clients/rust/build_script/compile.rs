@@ -67,11 +67,12 @@ fn compile(
     uses_lto: bool,
 ) -> Result<Vec<PathBuf>> {
     let mut build = build.clone();
+    build.flag("-std=c++23"); // In CMake's order, so that a compiler cache has the objects of both.
     if uses_lto {
         build.flag("-flto=auto").flag("-fno-fat-lto-objects");
     }
     build.flag("-fvisibility=hidden").flag("-fvisibility-inlines-hidden");
-    build.flag(format!("-fmacro-prefix-map={}/=", root.display())).flag("-std=c++23");
+    build.flag(format!("-fmacro-prefix-map={}/=", root.display()));
     for (index, part) in parts.iter().enumerate() {
         let unit = cargo_folder("OUT_DIR").join(format!("{name}_{index}.cc"));
         let lines = part.iter().map(|source| format!("#include \"{}\"\n", source.display()));
