@@ -201,11 +201,12 @@ TEST_F(PeerTlsTest, NodesConvertOneAtATimeInBothDirections) {
     configs[index].listens_in_plaintext = in_plaintext;
     configs[index].listen = nodes[index].emplace(configs[index]).transport().address();
   };
+  int words = 0;
   const auto expect_connected = [&] {
     Introduce({&*nodes[0], &*nodes[1]});
     for (const std::size_t to : {0u, 1u}) {
       TestNode& sender = *nodes[1 - to];
-      const std::string word = std::to_string(nodes[to]->statistics().frames_received);
+      const std::string word = std::to_string(++words);  // Copies of earlier ones may still arrive.
       do {
         while (!nodes[to]->has_received()) {
           sender.Send(nodes[to]->id(), PeerMessageKind::kRaft, word);
