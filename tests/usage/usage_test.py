@@ -332,20 +332,28 @@ def keyspace_bytes(node, token=""):
 
 
 def test_metrics_give_the_largest_keyspaces_in_memory_and_in_shared_files():
-    def await_largest(number):
+    def await_largest(number, count=20):
         def sizes():
             found = keyspace_bytes(node)
-            return next(iter(found), None) == number and len(found) == 20 and found
+            return next(iter(found), None) == number and len(found) == count and found
         return until(sizes, f"keyspace {number} first", node)
 
     with Firn(**SETTINGS, http_listen=ANY_PORT) as node:
         calls = DatabaseCalls(node)
         names = [b"large", b'"\\\n\xff', *(b"small%d" % number for number in range(28))]
         keyspaces = [calls.open(name) for name in names]
-        for keyspace, count in zip(keyspaces, [600, 300] + [30] * 28, strict=True):
+
+        def fill(keyspace, count):
             calls.commit(keyspace, *({"put": {"key": b"%d" % number, "value": noise(1000)}}
                                      for number in range(count)))
-        in_memory = await_largest(1)
+
+        fill(keyspaces[0], 600)
+        fill(keyspaces[1], 300)
+        in_memory = await_largest(1, count=2)
+        ask(node, "flush")  # A table has only some dozen samples, which are too few for all 30 keyspaces.
+        for keyspace in keyspaces[2:]:
+            fill(keyspace, 30)
+        await_largest(1)
         ask(node, "flush")
         assert node.stop() == 0
         node.start()
