@@ -52,6 +52,11 @@ def test_warnings_do_not_stop_the_packages(tmp_path):
     assert not any("-Werror" in command for command in configure("package", tmp_path))
 
 
+def test_c_and_cpp_may_come_from_different_compilers(tmp_path):
+    with_bytecode = [command for command in configure("package", tmp_path) if "-flto" in command]
+    assert with_bytecode and [command for command in with_bytecode if command.endswith(".c")] == []
+
+
 @pytest.fixture(name="tests", scope="module")
 def _tests(tmp_path_factory):
     folder = tmp_path_factory.mktemp("ctest")  # In BUILD, CTest would replace the log of this run.

@@ -16,5 +16,6 @@ else()
   target_include_directories(llhttp SYSTEM PUBLIC ${LLHTTP_INCLUDE_DIR})
   target_compile_definitions(llhttp PRIVATE LLHTTP_STRICT_MODE=1)
   firn_instrument_foreign(llhttp)
+  firn_disable_lto(llhttp)  # CXX may name a compiler that cannot read the bytecode of cc.
   set_target_properties(llhttp PROPERTIES UNITY_BUILD OFF COMPILE_WARNING_AS_ERROR OFF)
 endif()
