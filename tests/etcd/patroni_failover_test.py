@@ -11,7 +11,7 @@ import tempfile
 
 import pytest
 
-from patroni_test import POSTGRES
+from patroni_test import POSTGRES, install_for_postgres
 from servers import FirnAsEtcd, Server, in_network_namespace
 from waiting import until
 
@@ -63,9 +63,7 @@ def test_a_replica_takes_over_from_the_primary() -> None:
     if os.getuid() != 0:
         pytest.skip("needs root to create a network namespace")
     with tempfile.TemporaryDirectory(prefix="firn-patroni-") as home:
-        subprocess.run([sys.executable, "-m", "venv", f"{home}/python"], check=True)
-        subprocess.run([f"{home}/python/bin/pip", "install", "-q", "patroni[etcd3]==4.*",
-                        "psycopg[binary]"], check=True)
+        install_for_postgres(f"{home}/python", "patroni[etcd3]==4.*", "psycopg[binary]")
         shutil.chown(home, "postgres")
         subprocess.run(in_network_namespace(sys.executable, __file__, home), check=True, timeout=600)
 

@@ -6,7 +6,6 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 
 import pytest
@@ -25,6 +24,12 @@ SECONDS_MAX = 5400
 EXCLUDED = ("citus", "ignored_slots")
 
 
+def install_for_postgres(folder, *requirements):
+    """Uses Debian's Python, because the one on PATH may be in a home that postgres cannot read."""
+    subprocess.run(["/usr/bin/python3", "-m", "venv", folder], check=True)
+    subprocess.run([f"{folder}/bin/pip", "install", "-q", *requirements], check=True)
+
+
 @pytest.fixture(name="suite")
 def _suite():
     """Yields the suite's directory and an environment for the postgres user."""
@@ -38,9 +43,7 @@ def _suite():
     folder = home / "patroni"
     shutil.copytree(SOURCES, folder)
     python = home / "python"
-    subprocess.run([sys.executable, "-m", "venv", python], check=True)
-    subprocess.run([python / "bin/pip", "install", "-q", *CLIENT, "-r", folder / "requirements.txt"],
-                   check=True)
+    install_for_postgres(python, *CLIENT, "-r", folder / "requirements.txt")
     programs = home / "bin"
     programs.mkdir()
     shutil.copy(PROGRAM, programs / "etcd")

@@ -94,7 +94,7 @@ lane_endurance() {
 
 lane_outside() {
   # The last four build etcd's suites and earlier releases.
-  cmd_setup age chromium etcd-client postgresql systemd zstd \
+  cmd_setup age chromium etcd-client postgresql python3-venv systemd zstd \
     golang-go golang-etcd-server-dev libcpp-httplib-dev prometheus-cpp-dev
   require_programs javac mvn
   provide_patroni
