@@ -15,6 +15,7 @@ permissions:
 
 env:
   KIND: ${{ contains(fromJSON('["push", "pull_request"]'), github.event_name) && 'check' || 'soak' }}
+  CCACHE_COMPILERCHECK: "%compiler% --version" # The compiler's file is new in each run.
 
 # A newer commit of a pull request replaces its run. Soaks wait for each other, because they share their results.
 concurrency:
@@ -53,6 +54,7 @@ jobs:
           done
           for name in gcc-ar gcc-nm gcc-ranlib gcov; do ln -s "$prefix-$name" "/usr/local/bin/$name"; done
           echo /opt/gcc/lib >/etc/ld.so.conf.d/00-gcc.conf
+          cp -P /opt/gcc/lib/libstdc++.so.6.0.* /usr/lib/x86_64-linux-gnu # Tests link GCC's objects with Clang.
           ldconfig
         shell: bash
       # The builds of actions/setup-python are for the runner's Ubuntu, whose glibc is newer than the container's.
