@@ -7,6 +7,7 @@ declare -A TOOLCHAINS=(
   [g++]='GCC 16' [cmake]='CMake 4.4' [python3]='Python 3.15' [go]='Go 1.27' [cargo]='Rust 1.100'
   [node]='Node.js 26' [javac]='Java 25' [mvn]='Maven 3.10'
 )
+readonly TOOLCHAINS_PAGE='(docs/reference/platforms.md#toolchains)'
 
 export PATH=$PATH:$PWD/build/etcd/usr/bin:$PWD/build/proxies/usr/sbin
 export PATH=$PATH:$PWD/build/minio/bin:$PWD/build/weed/bin:$PWD/build/helm/bin
@@ -15,11 +16,11 @@ require_programs() { # of TOOLCHAINS: fails unless the first of each name on PAT
   local program needed path said
   for program; do
     needed=${TOOLCHAINS[$program]}
-    path=$(command -v "$program") || fail "this command needs $needed or later: install it, and put $program on PATH"
+    path=$(command -v "$program") || fail "this command needs $needed or later: install it, and put $program on PATH $TOOLCHAINS_PAGE"
     said=$("$program" --version 2>/dev/null || "$program" version 2>&1) || fail "$path does not run: $said"
     [[ $said =~ [0-9]+([.][0-9]+)+|[0-9]+$ ]] || fail "$path does not say its version: $said"
     printf '%s\n' "${needed#* }" "${BASH_REMATCH[0]}" | sort -CV ||
-      fail "this command needs $needed or later, but $path is ${BASH_REMATCH[0]}: put a newer one first on PATH"
+      fail "this command needs $needed or later, but $path is ${BASH_REMATCH[0]}: put a newer one first on PATH $TOOLCHAINS_PAGE"
   done
 }
 
