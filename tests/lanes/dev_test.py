@@ -408,6 +408,14 @@ def test_a_build_folder_follows_the_compiler_on_the_path(dev, tmp_path):
     assert code == 7 and output.count("the toolchain has changed") == 1
 
 
+def test_a_presets_new_compiler_keeps_its_other_variables(dev, tmp_path):
+    (tmp_path / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(p CXX)\n")
+    shutil.copy(ROOT / "CMakePresets.json", tmp_path)
+    code, output = dev("""configure release; sed -i 's,"g++","/usr/bin/g++",' CMakePresets.json; configure release""")
+    assert code == 0, output
+    assert "CMAKE_BUILD_TYPE:STRING=Release" in (tmp_path / "build/release/CMakeCache.txt").read_text()
+
+
 def test_without_root_or_sudo_the_missing_packages_are_named(dev):
     code, output = dev("""id() { echo 1000; }; dpkg-query() { :; }; apt-get() { :; }
         grep() { false; }; PATH=

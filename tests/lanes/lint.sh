@@ -89,8 +89,6 @@ lint_python() {
 
 build_lint_headers() { # the generated and the precompiled ones, without the libraries of their targets
   local precompiled
-  # If a preset changes the compiler of an existing build, CMake drops the preset's other variables.
-  [ build/lint/build.ninja -nt CMakePresets.json ] || rm -rf build/lint
   configure lint
   mapfile -t precompiled < <(ninja -C build/lint -t targets all | grep -o '^[^:]*/firn_precompiled_[^:]*\.pch')
   compile lint firn_proto_headers "${precompiled[@]}" >build/lint/headers.log ||
