@@ -23,6 +23,10 @@ struct ItemHeader {
 constexpr std::size_t kRunBufferBytesMin = std::size_t{32} << 10;
 constexpr std::size_t kRunBufferBytesMax = std::size_t{256} << 10;
 
+// The memory for one read buffer of every run. All buffers take only half of the sorter's memory,
+// because the visitor of a merge writes tables or requests meanwhile.
+std::size_t RunBuffersBytes(std::size_t memory_bytes) { return memory_bytes / 2 / 2; }
+
 ItemHeader HeaderOf(const SortItem& item) {
   return {.key_bytes = static_cast<std::uint32_t>(item.key.size()),
           .value_bytes = static_cast<std::uint32_t>(item.value.size()),
@@ -105,7 +109,8 @@ Result<void> ExternalSorter::Finish() {
   }
   FIRN_TRY(Spill());
   arena_.reset();
-  const std::size_t runs_max = std::max<std::size_t>(2, memory_bytes_ / kRunBufferBytesMin / 2);
+  const std::size_t runs_max =
+      std::max<std::size_t>(2, RunBuffersBytes(memory_bytes_) / kRunBufferBytesMin);
   while (runs_.size() > runs_max) {
     const std::size_t count = std::min(runs_max, runs_.size() - runs_max + 1);
     FIRN_TRY(Merge(count, Content::kKeysAndValues,
@@ -193,7 +198,7 @@ Result<void> ExternalSorter::EndRun() {
 
 Result<void> ExternalSorter::Merge(std::size_t count, Content content, const Visitor& visit) const {
   const std::size_t buffer_bytes =
-      std::clamp(memory_bytes_ / count / 2, kRunBufferBytesMin, kRunBufferBytesMax);
+      std::clamp(RunBuffersBytes(memory_bytes_) / count, kRunBufferBytesMin, kRunBufferBytesMax);
   std::vector<RunReader> readers;
   readers.reserve(count);  // Their items point into them.
   for (std::size_t i = 0; i < count; ++i) {
