@@ -23,8 +23,8 @@ struct ItemHeader {
 constexpr std::size_t kRunBufferBytesMin = std::size_t{32} << 10;
 constexpr std::size_t kRunBufferBytesMax = std::size_t{256} << 10;
 
-// The memory for one read buffer of every run. All buffers take only half of the sorter's memory,
-// because the visitor of a merge writes tables or requests meanwhile.
+// The total for the runs' key buffers, and again for their value buffers. Together they take only
+// half of the sorter's memory, because the visitor of a merge writes tables or requests meanwhile.
 std::size_t RunBuffersBytes(std::size_t memory_bytes) { return memory_bytes / 2 / 2; }
 
 ItemHeader HeaderOf(const SortItem& item) {
