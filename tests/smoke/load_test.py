@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import fcntl
+import gzip
 import json
 import os
 import pathlib
@@ -360,6 +361,22 @@ def test_a_full_disk_writes_nothing_and_frees_its_space(tmp_path, memory, cause)
     assert "no space" in done.stderr and cause in done.stderr
     assert ("sorting the input probably needs" in done.stderr) == (memory == "8MiB")
     assert done.stderr.endswith("nothing was written\n")
+
+
+@pytest.mark.parametrize("name, flags", [("rows.csv", ""), ("rows.csv.gz", ""),
+                                         ("rows.csv", "--strict --bad-rows bad")])
+def test_warns_once_about_rows_that_outgrow_the_disk_although_their_file_fits(tmp_path, name, flags):
+    if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
+        pytest.skip("mounting needs root")
+    rows = b"id,%s\n" % (b"name" * 10) + b"".join(b"%d,%d\n" % (i, i * i) for i in range(400_000))
+    (tmp_path / name).write_bytes(gzip.compress(rows, 1) if name.endswith(".gz") else rows)
+    script = f"""mkdir disk && mount -t tmpfs -o size=20m none disk || exit
+        "$0" load {name} --key id --data db --memory 8MiB --temp-dir disk {flags}"""
+    done = subprocess.run(["unshare", "--mount", "sh", "-c", script, PROGRAM], text=True,
+                          capture_output=True, timeout=SECONDS_MAX, check=False)
+    (needed,) = re.findall(r"sorting the input probably needs ([\d.]+) MiB", done.stderr)
+    assert 30 < float(needed) < 60  # The file has 7 MiB, and its rows take 40.
+    assert done.returncode != 0 and ("temporary file" in done.stderr) == (not flags)
 
 
 def test_firn_v1_keeps_every_byte_and_refuses_what_it_cannot_keep(node):

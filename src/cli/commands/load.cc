@@ -161,7 +161,7 @@ class LoadJob {
         .now_ms = MonotonicClock().UnixNow().count(),
         .memory_bytes = transfer::SortMemory(memory_bytes),
         .temp_directory = flags_.temp_directory};
-    // The sort needs about the size of the input, which a local limit keeps out of --data.
+    // The sort needs at least the size of the data, which a local limit keeps out of --data.
     if (staging.temp_directory.empty() && (flags_.is_dry_run || !command_.has_directory() ||
                                            ReadLocalLimit(command_.store_flags().directory) > 0)) {
       staging.temp_directory = "/var/tmp";  // Unlike /tmp, it is rarely in memory.

@@ -21,7 +21,7 @@ namespace firn::cli {
 
 Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLoad& staged) {
   FIRN_TRY(MeasureFiles());
-  FIRN_TRY(CheckRoomToSort(options));
+  FIRN_TRY(CheckRoomToSort(options, all_bytes_));
   options.note = [this](const std::string& note) {
     progress_.Clear();
     context_.Warn(note);
@@ -37,7 +37,7 @@ Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLo
   }
   transfer::RowNumberer numberer(options, staged);
   for (const std::string& path : flags_.paths) {
-    FIRN_TRY(ReadFile(path, options, numberer));
+    FIRN_TRY(ReadFile(path, options, numberer, staged));
   }
   FIRN_TRY(staged.Finish());
   if (bad_rows_ > 0 && staged.keys() == 0) {
@@ -74,18 +74,33 @@ Result<void> LoadInput::MeasureFiles() {
   return {};
 }
 
-// Only a warning, because a load that keeps few of the columns needs less than its files' size.
-Result<void> LoadInput::CheckRoomToSort(const transfer::InputOptions& options) {
-  const Result<void> room =
-      RequireFreeSpace(*PosixFileSystem(), options.temp_directory,
-                       {.subject = "sorting the input probably",
-                        .bytes = all_bytes_ > options.memory_bytes ? all_bytes_ : 0,
-                        .advice = "choose another disk with --temp-dir"});
+// Only a warning, because `bytes` is an estimate.
+Result<void> LoadInput::CheckRoomToSort(const transfer::InputOptions& options,
+                                        std::uint64_t bytes) {
+  const Result<void> room = RequireFreeSpace(*PosixFileSystem(), options.temp_directory,
+                                             {.subject = "sorting the input probably",
+                                              .bytes = bytes > options.memory_bytes ? bytes : 0,
+                                              .advice = "choose another disk with --temp-dir"});
+  is_room_judged_ = !room;
   return room ? room : WarnOrStop(room.error().context);
 }
 
+// The files' size is a poor estimate: they may be compressed, and a row of CSV grows several times
+// as JSON. So the first rows stand for all. Call this between reads, when few bytes are unparsed.
+Result<void> LoadInput::CheckRoomBySample(const transfer::InputOptions& options,
+                                          std::uint64_t staged_bytes) {
+  if (is_room_judged_ || staged_bytes < options.memory_bytes / 2 || read_bytes_ == 0) {
+    return {};
+  }
+  const double growth = static_cast<double>(staged_bytes) / static_cast<double>(read_bytes_);
+  const Result<void> room = CheckRoomToSort(
+      options, static_cast<std::uint64_t>(growth * static_cast<double>(all_bytes_)));
+  is_room_judged_ = true;
+  return room;
+}
+
 Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions options,
-                                 transfer::RecordSink& sink) {
+                                 transfer::RecordSink& sink, const transfer::StagedLoad& staged) {
   constexpr std::uint64_t kQuietBytes = 1 << 20;
   const bool is_standard = path == "-";
   const std::string name = is_standard ? "standard input" : path;
@@ -95,6 +110,7 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
   }
   const int file = is_standard ? ::fileno(context_.streams.in) : opened.get();
   const auto read = [&](std::span<char> out) -> Result<std::size_t> {
+    FIRN_TRY(CheckRoomBySample(options, staged.bytes()));
     const ssize_t count = posix::RetryOnEintr([&] { return ::read(file, out.data(), out.size()); });
     if (count < 0) {
       return posix::SystemError("read", name, errno);

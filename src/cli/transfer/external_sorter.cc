@@ -84,6 +84,7 @@ ExternalSorter::ExternalSorter(std::size_t memory_bytes, const std::string& temp
 
 Result<void> ExternalSorter::Add(const SortItem& item) {
   const std::size_t bytes = sizeof(ItemHeader) + item.key.size() + item.value.size();
+  added_bytes_ += bytes;
   if (bytes + sizeof(Slot) > capacity_ * sizeof(Slot)) {
     FIRN_TRY(AppendToRun(item));
     return EndRun();

@@ -33,6 +33,8 @@ class ExternalSorter {
   ExternalSorter(std::size_t memory_bytes, const std::string& temp_directory);
 
   Result<void> Add(const SortItem& item);
+  // What the items so far take in temporary files, if they do not all fit in the memory.
+  std::uint64_t added_bytes() const { return added_bytes_; }
   // Call once, after the last Add.
   Result<void> Finish();
   // Visits the items in order. May be called several times.
@@ -67,6 +69,7 @@ class ExternalSorter {
   std::unique_ptr<Slot[]> arena_;
   std::size_t used_bytes_ = 0;
   std::size_t count_ = 0;
+  std::uint64_t added_bytes_ = 0;
   SpillFile keys_;
   SpillFile values_;
   std::deque<Run> runs_;
