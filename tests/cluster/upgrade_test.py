@@ -390,6 +390,20 @@ async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp
         assert restored(tmp_path / value, archive, "--at", time) == ({"k": value}, {})
 
 
+@pytest.mark.parametrize("release", ["0.5.0"])
+async def test_the_status_names_a_member_that_was_rolled_back_too_late(grown, release):
+    old = await asyncio.to_thread(build, release)
+    async with grown(Cluster(etcd_listen="127.0.0.1:0"), 3) as cluster:
+        for node in cluster.nodes:
+            await_highest_level(node)
+        last = cluster.nodes[2]
+        status = "status", "--endpoints", last.addresses["client"]
+        await install(last, old)
+        assert "node 3 does not support cluster level" in run(*status).stdout
+        await install(last)
+        assert "does not support" not in run(*status).stdout
+
+
 async def test_a_rollback_lowers_the_recorded_level(grown):
     old = await asyncio.to_thread(build, "0.3.0")
     async with grown(Cluster(), 3) as cluster, cluster.client(timeout=SECONDS_MAX) as client:

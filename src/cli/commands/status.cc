@@ -406,6 +406,23 @@ std::string ProblemsText(std::vector<NodeStatus> nodes, const std::vector<NodeSt
   return critical + others + silent;
 }
 
+// Such a member may start and serve, until the first entry that its release does not know. It
+// cannot report that itself.
+std::string OutdatedMembersText(const std::vector<NodeStatus>& nodes) {
+  std::uint64_t level = 0;
+  for (const NodeStatus& node : nodes) {
+    level = std::max(level, node.status ? node.status->cluster_level().level() : 0);
+  }
+  std::string text;
+  for (const NodeStatus& node : nodes) {
+    if (node.status && node.status->supported_level() < level) {
+      text += NodeName(node.node) + " does not support cluster level " + std::to_string(level) +
+              ", and can stop at any write\n  next step: upgrade it; its data is intact\n";
+    }
+  }
+  return text;
+}
+
 std::string StatusText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
   std::string text = "cluster " + ClusterName(first.cluster_id()) + ", " +
                      (first.leader_id() == 0 ? std::string("no leader is known")
@@ -487,7 +504,9 @@ void AddStatusCommand(const ClientRoot& root) {
       list.Append(ToJson(node));
     }
     const std::vector<NodeStatus> unlisted = UnlistedNodes(first, nodes, aliases);
-    const bool is_healthy = checked && unlisted.empty() && std::ranges::all_of(nodes, HasNoProblem);
+    const std::string outdated = OutdatedMembersText(nodes);
+    const bool is_healthy =
+        checked && unlisted.empty() && outdated.empty() && std::ranges::all_of(nodes, HasNoProblem);
     JsonObject json{{"cluster_id", ClusterName(first.cluster_id())},
                     {"leader_id", first.leader_id()},
                     {"leader_address", first.leader_address()},
@@ -498,7 +517,8 @@ void AddStatusCommand(const ClientRoot& root) {
     }
     const int printed = context.PrintResult(
         json, StatusText(first, nodes) +
-                  (is_healthy ? "no member has a problem\n" : ProblemsText(nodes, unlisted)));
+                  (is_healthy ? "no member has a problem\n" : ProblemsText(nodes, unlisted)) +
+                  outdated);
     FIRN_TRY(checked);
     if (is_strict && !is_healthy) {
       context.Warn("not every member is known to be healthy");
