@@ -190,6 +190,13 @@ def remember(tmp_path, lane, ended, seconds, minutes=0):
 
 
 @pytest.mark.usefixtures("clone")
+def test_a_soak_without_minutes_only_lists_the_lanes(dev):
+    assert dev("cmd_soak 1 gcc")[0] == 0
+    assert soak(dev, "cmd_soak 0") == (0, "", dict.fromkeys(("fuzz", "outside", "musl"), "has no recorded run"))
+    assert "not a number of minutes" in dev("cmd_soak 0 gcc")[1]
+
+
+@pytest.mark.usefixtures("clone")
 def test_the_soak_repeats_only_lanes_whose_inputs_or_minutes_have_changed(dev):
     assert soak(dev, "cmd_soak 5") == (0, "gcc fuzz outside musl", {})
     assert soak(dev, "rm -r build; echo >>CHANGELOG.md; cmd_soak 5") == (0, "", {})
