@@ -191,8 +191,9 @@ def remember(tmp_path, lane, ended, seconds, minutes=0):
 
 @pytest.mark.usefixtures("clone")
 def test_a_soak_without_minutes_only_lists_the_lanes(dev):
-    assert dev("cmd_soak 1 gcc")[0] == 0
-    assert soak(dev, "cmd_soak 0") == (0, "", dict.fromkeys(("fuzz", "outside", "musl"), "has no recorded run"))
+    assert dev("cmd_soak 1 gcc fuzz")[0] == 0
+    code, ran, left = soak(dev, "CI=true cmd_soak 0")
+    assert (code, ran, list(left)) == (0, "", ["outside", "musl", "fuzz"]) and "instead of 12" in left["fuzz"]
     assert "not a number of minutes" in dev("cmd_soak 0 gcc")[1]
 
 

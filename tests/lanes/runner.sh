@@ -152,8 +152,15 @@ run_release_check() { # It trusts only the committed records, so it runs what CI
   else say "the lanes that ran passed; not run, because their inputs are unchanged: ${unchanged[*]}"; fi
 }
 
+list_soak() { # prints the lanes that are left, and keeps them in SOAK_LEFT
+  local lanes
+  read -ra lanes <<<"${LANES[soak]}"
+  SOAK_LEFT=$(lane_tool soak_plan "$SOAK_MINUTES" "${lanes[@]}")
+  [ -z "$SOAK_LEFT" ] || { say "left, the stalest first"; echo "$SOAK_LEFT"; }
+}
+
 run_soak() { # SECONDS: the lanes that are due and fit into that time
-  local end=$((SECONDS + $1)) lanes lane left too_long
+  local end=$((SECONDS + $1)) lanes lane too_long
   while
     mapfile -t lanes < <(lanes_not_run soak)
     lane=$(lane_tool soak_plan --next-within=$((end - SECONDS)) "$SOAK_MINUTES" "${lanes[@]}") ||
@@ -165,13 +172,12 @@ run_soak() { # SECONDS: the lanes that are due and fit into that time
   done
   report_lanes soak
   read -ra lanes <<<"${LANES[soak]}"
-  left=$(lane_tool soak_plan "$SOAK_MINUTES" "${lanes[@]}")
-  [ -z "$left" ] || { say "left, the stalest first"; echo "$left"; }
+  list_soak
   fail_unless_lanes_passed
   # On a schedule, such a lane would never run, and every soak would pass.
   too_long=$(lane_tool soak_plan --longer-than="$1" "$SOAK_MINUTES" "${lanes[@]}")
   [ -z "$too_long" ] || [ "${CI:-}" != true ] ||
     fail "these lanes need more than the whole soak; split them, or give it more minutes: $too_long"
-  if [ -z "$left" ]; then say "all lanes have passed with these inputs"
-  else say "no lane failed in this run, but $(wc -l <<<"$left") of ${#lanes[@]} are left: run ./dev soak again, or give it more minutes"; fi
+  if [ -z "$SOAK_LEFT" ]; then say "all lanes have passed with these inputs"
+  else say "no lane failed in this run, but $(wc -l <<<"$SOAK_LEFT") of ${#lanes[@]} are left: run ./dev soak again, or give it more minutes"; fi
 }
