@@ -363,20 +363,39 @@ def test_a_full_disk_writes_nothing_and_frees_its_space(tmp_path, memory, cause)
     assert done.stderr.endswith("nothing was written\n")
 
 
+def load_with_room(mebibytes, words):
+    if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
+        pytest.skip("mounting needs root")
+    script = f"""mkdir disk && mount -t tmpfs -o size={mebibytes}m none disk || exit
+        "$0" load {words} --data db --memory 8MiB --temp-dir disk"""
+    return subprocess.run(["unshare", "--mount", "sh", "-c", script, PROGRAM], text=True,
+                          capture_output=True, timeout=SECONDS_MAX, check=False)
+
+
+def growing_rows():
+    """They have 7 MiB, and take 40 in the sort."""
+    return b"id,%s\n" % (b"name" * 10) + b"".join(b"%d,%d\n" % (i, i * i) for i in range(400_000))
+
+
 @pytest.mark.parametrize("name, flags", [("rows.csv", ""), ("rows.csv.gz", ""),
                                          ("rows.csv", "--strict --bad-rows bad")])
 def test_warns_once_about_rows_that_outgrow_the_disk_although_their_file_fits(tmp_path, name, flags):
-    if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
-        pytest.skip("mounting needs root")
-    rows = b"id,%s\n" % (b"name" * 10) + b"".join(b"%d,%d\n" % (i, i * i) for i in range(400_000))
-    (tmp_path / name).write_bytes(gzip.compress(rows, 1) if name.endswith(".gz") else rows)
-    script = f"""mkdir disk && mount -t tmpfs -o size=20m none disk || exit
-        "$0" load {name} --key id --data db --memory 8MiB --temp-dir disk {flags}"""
-    done = subprocess.run(["unshare", "--mount", "sh", "-c", script, PROGRAM], text=True,
-                          capture_output=True, timeout=SECONDS_MAX, check=False)
-    (needed,) = re.findall(r"sorting the input probably needs ([\d.]+) MiB", done.stderr)
-    assert 30 < float(needed) < 60  # The file has 7 MiB, and its rows take 40.
+    (tmp_path / name).write_bytes(gzip.compress(growing_rows(), 1) if name.endswith(".gz") else growing_rows())
+    done = load_with_room(20, f"{name} --key id {flags}")
+    assert done.stderr.count("of the input probably needs") == 1 and "line" not in done.stderr
     assert done.returncode != 0 and ("temporary file" in done.stderr) == (not flags)
+
+
+def test_does_not_warn_about_the_space_that_the_sort_has_already_taken(tmp_path):
+    (tmp_path / "rows.csv").write_bytes(growing_rows())
+    assert load_with_room(48, "rows.csv --key id --strict").stdout == "loaded 400000 keys\n"
+
+
+def test_does_not_expect_a_plain_file_to_grow_like_a_compressed_one(tmp_path):
+    for name, encode in (("a.jsonl.gz", gzip.compress), ("b.jsonl", bytes)):
+        rows = lines_of(*({"key": f"{name}{i}", "value": "v" * 1000} for i in range(6000)))
+        (tmp_path / name).write_bytes(encode(rows.encode()))
+    assert load_with_room(20, "a.jsonl.gz b.jsonl --strict").stdout == "loaded 12000 keys\n"
 
 
 def test_firn_v1_keeps_every_byte_and_refuses_what_it_cannot_keep(node):

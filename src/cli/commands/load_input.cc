@@ -18,10 +18,25 @@
 #include "env/posix_file_system.h"
 
 namespace firn::cli {
+namespace {
+
+// What the rest of a file will take in the sort. Its size is a poor estimate, because it may be
+// compressed, and a row of CSV grows several times as JSON. So its rows so far stand for the rest.
+std::uint64_t UnreadBytes(std::uint64_t file_bytes, std::uint64_t read_bytes,
+                          std::uint64_t sorted_bytes) {
+  constexpr std::uint64_t kSampleBytesMin = 1 << 20;
+  if (sorted_bytes < kSampleBytesMin || read_bytes >= file_bytes) {
+    return 0;
+  }
+  const double growth = static_cast<double>(sorted_bytes) / static_cast<double>(read_bytes);
+  return static_cast<std::uint64_t>(growth * static_cast<double>(file_bytes - read_bytes));
+}
+
+}  // namespace
 
 Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLoad& staged) {
   FIRN_TRY(MeasureFiles());
-  FIRN_TRY(CheckRoomToSort(options, all_bytes_));
+  FIRN_TRY(CheckRoomToSort(options, {}, all_bytes_));
   options.note = [this](const std::string& note) {
     progress_.Clear();
     context_.Warn(note);
@@ -74,29 +89,20 @@ Result<void> LoadInput::MeasureFiles() {
   return {};
 }
 
-// Only a warning, because `bytes` is an estimate.
+// Only a warning, because `unread_bytes` is an estimate.
 Result<void> LoadInput::CheckRoomToSort(const transfer::InputOptions& options,
-                                        std::uint64_t bytes) {
-  const Result<void> room = RequireFreeSpace(*PosixFileSystem(), options.temp_directory,
-                                             {.subject = "sorting the input probably",
-                                              .bytes = bytes > options.memory_bytes ? bytes : 0,
-                                              .advice = "choose another disk with --temp-dir"});
-  is_room_judged_ = !room;
-  return room ? room : WarnOrStop(room.error().context);
-}
-
-// The files' size is a poor estimate: they may be compressed, and a row of CSV grows several times
-// as JSON. So the first rows stand for all. Call this between reads, when few bytes are unparsed.
-Result<void> LoadInput::CheckRoomBySample(const transfer::InputOptions& options,
-                                          std::uint64_t staged_bytes) {
-  if (is_room_judged_ || staged_bytes < options.memory_bytes / 2 || read_bytes_ == 0) {
+                                        transfer::SortSize sorted, std::uint64_t unread_bytes) {
+  if (has_warned_of_room_ || sorted.bytes + unread_bytes <= options.memory_bytes) {
     return {};
   }
-  const double growth = static_cast<double>(staged_bytes) / static_cast<double>(read_bytes_);
-  const Result<void> room = CheckRoomToSort(
-      options, static_cast<std::uint64_t>(growth * static_cast<double>(all_bytes_)));
-  is_room_judged_ = true;
-  return room;
+  const Result<void> room =
+      RequireFreeSpace(*PosixFileSystem(), options.temp_directory,
+                       {.subject = sorted.bytes == 0 ? "sorting the input probably"
+                                                     : "sorting the rest of the input probably",
+                        .bytes = sorted.unwritten_bytes + unread_bytes,
+                        .advice = "choose another disk with --temp-dir"});
+  has_warned_of_room_ = !room;
+  return room ? room : WarnOrStop(room.error().context);
 }
 
 Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions options,
@@ -109,8 +115,18 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
     FIRN_TRY_ASSIGN(opened, posix::OpenDescriptor("open", name, O_RDONLY));
   }
   const int file = is_standard ? ::fileno(context_.streams.in) : opened.get();
+  struct stat status{};
+  const bool has_size = ::fstat(file, &status) == 0 && S_ISREG(status.st_mode);
+  const std::uint64_t file_bytes = has_size ? static_cast<std::uint64_t>(status.st_size) : 0;
+  const std::uint64_t read_before = read_bytes_;
+  const std::uint64_t sorted_before = staged.size().bytes;
+  Result<void> room;
   const auto read = [&](std::span<char> out) -> Result<std::size_t> {
-    FIRN_TRY(CheckRoomBySample(options, staged.bytes()));
+    // Between two reads, few bytes wait to be parsed.
+    room = CheckRoomToSort(
+        options, staged.size(),
+        UnreadBytes(file_bytes, read_bytes_ - read_before, staged.size().bytes - sorted_before));
+    FIRN_TRY(room);
     const ssize_t count = posix::RetryOnEintr([&] { return ::read(file, out.data(), out.size()); });
     if (count < 0) {
       return posix::SystemError("read", name, errno);
@@ -123,7 +139,8 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
   };
   options.is_stream = ::lseek(file, 0, SEEK_CUR) < 0;
   options.format = options.format ? options.format : transfer::FormatOfPath(path);
-  return transfer::ReadRecords(name, read, options, sink);
+  const Result<void> done = transfer::ReadRecords(name, read, options, sink);
+  return room ? done : room;  // The reader would blame the current line.
 }
 
 Result<void> LoadInput::SetAside(const transfer::BadRow& row) {

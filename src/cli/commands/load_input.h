@@ -35,8 +35,8 @@ class LoadInput {
 
  private:
   Result<void> MeasureFiles();
-  Result<void> CheckRoomToSort(const transfer::InputOptions& options, std::uint64_t bytes);
-  Result<void> CheckRoomBySample(const transfer::InputOptions& options, std::uint64_t staged_bytes);
+  Result<void> CheckRoomToSort(const transfer::InputOptions& options, transfer::SortSize sorted,
+                               std::uint64_t unread_bytes);
   Result<void> ReadFile(const std::string& path, transfer::InputOptions options,
                         transfer::RecordSink& sink, const transfer::StagedLoad& staged);
   Result<void> SetAside(const transfer::BadRow& row);
@@ -46,7 +46,7 @@ class LoadInput {
   ProgressLine& progress_;
   std::uint64_t all_bytes_ = 0;  // 0 if unknown.
   std::uint64_t read_bytes_ = 0;
-  bool is_room_judged_ = false;  // There has been a warning or a sample.
+  bool has_warned_of_room_ = false;
   std::optional<CommandOutput> bad_file_;
   std::string unwritten_;  // For bad_file_.
   std::uint64_t bad_rows_ = 0;

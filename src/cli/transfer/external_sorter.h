@@ -25,6 +25,12 @@ struct SortItem {
   std::string_view value{};
 };
 
+// What the items so far take in temporary files, if they do not all fit in the memory.
+struct SortSize {
+  std::uint64_t bytes = 0;
+  std::uint64_t unwritten_bytes = 0;  // The part that is still in the memory.
+};
+
 class ExternalSorter {
  public:
   using Visitor = std::function<Result<void>(const SortItem& item)>;
@@ -33,8 +39,7 @@ class ExternalSorter {
   ExternalSorter(std::size_t memory_bytes, const std::string& temp_directory);
 
   Result<void> Add(const SortItem& item);
-  // What the items so far take in temporary files, if they do not all fit in the memory.
-  std::uint64_t added_bytes() const { return added_bytes_; }
+  SortSize size() const { return {.bytes = added_bytes_, .unwritten_bytes = used_bytes_}; }
   // Call once, after the last Add.
   Result<void> Finish();
   // Visits the items in order. May be called several times.

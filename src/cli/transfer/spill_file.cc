@@ -82,8 +82,7 @@ Result<void> SpillFile::Write(std::string_view bytes) {
 Error SpillFile::Failure(const char* operation, int error_number) const {
   Error error = posix::SystemError(operation, "a temporary file in " + directory_, error_number);
   error.context +=
-      "; the command needs about the size of the data there, or in --temp-dir: all keys and "
-      "values, uncompressed, and 30 bytes for each row";
+      "; the command needs at least the uncompressed size of the data there, or in --temp-dir";
   return error;
 }
 

@@ -47,8 +47,7 @@ class StagedLoad final : public RecordSink {
   // These reject what the target cannot keep.
   Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) override;
   Result<void> Add(const Record& record) override;
-  // What the records so far take in temporary files, if they do not all fit in the memory.
-  std::uint64_t bytes() const { return sorter_.added_bytes(); }
+  SortSize size() const { return sorter_.size(); }
   // Sorts, and finds duplicate keys.
   Result<void> Finish();
 
