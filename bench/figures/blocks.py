@@ -13,11 +13,6 @@ from .record_sets import SETS, SMALL_SETS
 from .releases import beside_previous
 from .results import Result, Results
 
-EARLIER_METHOD = """
-
-These figures were measured by an earlier method. Except in the rows for libraries and Python, Firn's client was a minimal one
-for `KVService`. Where Firn's library runs on 64 threads, the client of each other system was one thread with 64 requests in flight.
-Each run was one stretch of 0.5 s, or of 3 s for the client libraries."""
 PAIRED_RATIOS = ("\nA ratio is the median of the rounds' ratios, so it can differ from the ratio of "
                  "the medians beside it.")
 ZONES = """### Round trips
@@ -146,8 +141,7 @@ def cluster_blocks(results: Results) -> dict[str, str]:
         "rivals": f"Firn runs beside {valkey}, {postgres} and {etcd}. Figures are "
                   f"{runs_of(result.sizes['rounds'])}.\n"
                   "All nodes and the client share the cores and one disk: "
-                  f"{result.machine['file_system']}, {result.machine['journal']}."
-                  + (EARLIER_METHOD if rivals.has_earlier_method(results) else PAIRED_RATIOS),
+                  f"{result.machine['file_system']}, {result.machine['journal']}.{PAIRED_RATIOS}",
         "round-trips": f"{ZONES}\n\n{round_trips}" if round_trips else "",
         **{name: rivals.rates_table(results, section) for name, section in rivals.SECTIONS.items()},
         "costs": rivals.costs_table(results), "mirror": mirror_block(results)}

@@ -25,7 +25,7 @@ def mirror_tables(results: Results) -> dict[str, Table]:
     """Returns a table for each rival, or none if the results have no mirrors."""
     runs = results["rivals"].runs
     return {f"mirror-{system}": Table("A mirror", rival(results, system), [
-        Row(label, {"": pair_of(results, runs[name][RATE], system)}, mark_of(results, "rivals"))
+        Row(label, {"": pair_of(runs[name][RATE], system)}, mark_of(results, "rivals"))
         for name, label in labels.items()]) for system, labels in READS.items() if "mirror-get" in runs}
 
 

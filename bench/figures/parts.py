@@ -236,7 +236,7 @@ PARTS = {
                  Runner.build_previous_server),
     "kubernetes": Part(kubernetes, 4, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
                        {"runs": 1, "nodes": 5, "pods": 10}),
-    "rivals": Part(rivals, 26, 8, {"rounds": 5}, TRIAL_RIVALS, Runner.build_previous_server),
+    "rivals": Part(rivals, 32, 8, {"rounds": 5}, TRIAL_RIVALS, Runner.build_previous_server),
 }
 # These run only if they are named, and no page is rendered from them.
 EXTRA_PARTS = {"sustained": Part(sustained, 8, 14, {"memory": DEFAULT_MEMORY_MIB}, TRIAL_RIVALS)}

@@ -61,7 +61,7 @@ def library_lines(results: Results) -> list[list[str]]:
     for name in LIBRARY_ROWS:
         runs = results["rivals"].runs[name][rivals.RATE]
         if PREVIOUS in runs:
-            lines.append(line(section, Row(labels[name], {"": rivals.pair_of(results, runs, PREVIOUS)})))
+            lines.append(line(section, Row(labels[name], {"": rivals.pair_of(runs, PREVIOUS)})))
         else:
             lines.append([section, labels[name], markdown.median(runs["firn"]), "", "", ""])
     return lines

@@ -64,24 +64,18 @@ ZONE_LABELS = {
     "open-put-zones": "open, put and close, from a fourth zone"}
 
 
-def has_earlier_method(results: Results) -> bool:
-    """Whether the results are from before the benchmark used Firn's library in every row."""
-    return "put-512" not in results["rivals"].runs
-
-
 def rates_of(results: Results, section: Section) -> RunsByRow:
     runs = results["rivals"].runs
-    return {name: with_faster_library(results, runs[name][RATE]) for name in section.labels
-            if name in runs or not has_earlier_method(results)}
+    return {name: with_faster_library(runs[name][RATE]) for name in section.labels}
 
 
-def with_faster_library(results: Results, runs: dict[str, list[float]]) -> dict[str, list[float]]:
-    pairs = {library: pair_of(results, runs, library) for library in VALKEY_IN_GO if library in runs}
+def with_faster_library(runs: dict[str, list[float]]) -> dict[str, list[float]]:
+    pairs = {library: pair_of(runs, library) for library in VALKEY_IN_GO if library in runs}
     return runs | {"valkey": runs[min(pairs, key=lambda name: pairs[name].ratio)]} if pairs else runs
 
 
-def pair_of(results: Results, runs: dict[str, list[float]], system: str) -> Pair:
-    return Pair(runs["firn"], runs[system], is_rate=True, is_paired=not has_earlier_method(results))
+def pair_of(runs: dict[str, list[float]], system: str) -> Pair:
+    return Pair(runs["firn"], runs[system], is_rate=True, is_paired=True)
 
 
 def rival_tables(results: Results) -> dict[str, Table]:
@@ -89,7 +83,7 @@ def rival_tables(results: Results) -> dict[str, Table]:
     tables = {}
     for block, section in SECTIONS.items():
         for system in RIVALS:
-            rows = [Row(section.labels[name], {"": pair_of(results, runs, system)},
+            rows = [Row(section.labels[name], {"": pair_of(runs, system)},
                         mark_of(results, "rivals"))
                     for name, runs in rates_of(results, section).items() if system in runs]
             if rows:
@@ -110,7 +104,7 @@ def median_cells(rows: RunsByRow, name: str) -> list[str]:
 def rates_table(results: Results, section: Section) -> str:
     rates, lines = rates_of(results, section), []
     for name, runs in rates.items():
-        pairs = [pair_of(results, runs, system) for system in RIVALS if system in runs]
+        pairs = [pair_of(runs, system) for system in RIVALS if system in runs]
         row = Row(section.labels[name], {"": min(pairs, key=lambda pair: pair.ratio)})
         lines.append([row.label, f"`{name}`", *median_cells(rates, name),
                       markdown.lowest_ratio(*pairs), markdown.percent(row.spread)])

@@ -11,10 +11,6 @@ from .results import Results
 
 Tables = dict[str, Table]
 GENERATED_SET = "kubernetes"  # It compresses far better than the public sets.
-EARLIER_METHOD = """
-
-Where Firn uses 64 threads, Valkey and PostgreSQL get 64 concurrent requests on one connection. PostgreSQL commits those requests
-sequentially. The other rows use a minimal client instead of Firn's library."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,6 +37,7 @@ LOSSES = [
     Figure("puts from Firn's library on 64 threads", "three-nodes-valkey",
            "puts, with Firn's library on 64 threads"),
     Figure("puts on a single node, one at a time", "setups-valkey", "one node: puts, one at a time"),
+    Figure("gets on 64 connections with TLS", "setups-valkey", "TLS: gets on 64 connections"),
     Figure("gets on three nodes, one at a time", "three-nodes-postgres", "gets, one at a time"),
 ]
 
@@ -163,7 +160,6 @@ def machine(results: Results, path_to_root: str = "") -> str:
 
 
 def performance_blocks(results: Results, tables: Tables) -> dict[str, str]:
-    method = EARLIER_METHOD if rivals.has_earlier_method(results) else ""
     previous = ""
     if releases.compared_parts(results):
         anchor = releases.HEADING.lower().replace(" ", "-")
@@ -171,7 +167,7 @@ def performance_blocks(results: Results, tables: Tables) -> dict[str, str]:
                     f"(../bench/results.md#{anchor}).")
     return {"conditions": f"The figures are for {machine(results, '../')}{previous}",
             "embedded": embedded(tables), "etcd": beside_etcd(results, tables),
-            "rivals": beside_valkey_and_postgres(tables) + method + round_trips(results, tables),
+            "rivals": beside_valkey_and_postgres(tables) + round_trips(results, tables),
             "archive": archive(results, tables), "losses": losses(tables)}
 
 

@@ -203,27 +203,12 @@ def test_a_loss_of_the_cluster_shows_on_every_page(tmp_path, results):
         "| Three nodes, gets, one at a time | Valkey 9.0.1 | 0.25× as fast |"]
 
 
-def test_the_pages_say_when_figures_come_from_the_earlier_method(tmp_path, results):
-    def pages_with_note():
-        return {name for name, text in rendered(tmp_path, results).items() if "minimal" in text}
-
-    assert pages_with_note() == set()
-    for name in ("put-512", "get-asyncio", "transfers-in-flight"):
-        assert f"`{name}`" in rendered(tmp_path, results)["results.md"]
-    for name in ("put-512", "get-asyncio", "transfers-in-flight"):
-        del results["rivals"].runs[name]
-    assert pages_with_note() == {"results.md", "performance.md"}
-    assert "`get-asyncio`" not in rendered(tmp_path, results)["results.md"]
-
-
-def test_ratios_of_the_cluster_are_paired_unless_they_come_from_the_earlier_method(tmp_path, results):
+def test_ratios_of_the_cluster_are_paired(tmp_path, results):
     results["rivals"].runs["get"]["operations_per_second"] = {
         "firn": [50, 50, 100, 100, 100], "valkey": [50, 50, 50, 100, 100], "postgres": [1] * 5}
     files = rendered(tmp_path, results)
     assert "| `get` | 100 | 50 | 1 | | **1.00** |" in files["results.md"]
     assert "one at a time | Valkey 9.0.1 | 2.0× as fast |" not in files["README.md"]
-    del results["rivals"].runs["put-512"]
-    assert "| `get` | 100 | 50 | 1 | | **2.0** |" in rendered(tmp_path, results)["results.md"]
 
 
 def test_every_group_of_rivals_is_measured_and_nodejs_is_published(tmp_path, results, monkeypatch):
