@@ -12,7 +12,7 @@ CAPTION = """\
 {release} took turns with the other systems, with its own server and library. The table has the main
 rows, and every other row of their sections that got worse by a factor of {factor} or more. Here only such
 a ratio is bold. Real records have only the mean of their ratios. Other cells are empty if that
-release's library lacks the calls of the row."""
+release's library lacks the calls of the row. The library's ratios are medians of the rounds' ratios."""
 PREVIOUS = "previous"  # The system in the runs.
 # By section: the rows behind the performance page and the README. Any other shows only as a loss.
 SHOWN = {
