@@ -383,7 +383,15 @@ def test_warns_once_about_rows_that_outgrow_the_disk_although_their_file_fits(tm
     (tmp_path / name).write_bytes(gzip.compress(growing_rows(), 1) if name.endswith(".gz") else growing_rows())
     done = load_with_room(20, f"{name} --key id {flags}")
     assert done.stderr.count("of the input probably needs") == 1 and "line" not in done.stderr
-    assert done.returncode != 0 and ("temporary file" in done.stderr) == (not flags)
+    assert done.returncode != 0 and "temporary file" in done.stderr
+
+
+def test_a_strict_load_that_fits_goes_on_after_a_wrong_estimate(tmp_path):
+    values = ["v" * 1000] * 6000 + [random.Random(i).randbytes(500).hex() for i in range(6000)]
+    rows = lines_of(*({"key": str(i), "value": value} for i, value in enumerate(values)))
+    (tmp_path / "rows.jsonl.gz").write_bytes(gzip.compress(rows.encode()))
+    done = load_with_room(20, "rows.jsonl.gz --strict")
+    assert done.stdout == "loaded 12000 keys\n" and "firn load: warning: disk: sorting" in done.stderr
 
 
 def test_does_not_warn_about_the_space_that_the_sort_has_already_taken(tmp_path):

@@ -36,7 +36,9 @@ std::uint64_t UnreadBytes(std::uint64_t file_bytes, std::uint64_t read_bytes,
 
 Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLoad& staged) {
   FIRN_TRY(MeasureFiles());
-  FIRN_TRY(CheckRoomToSort(options, {}, all_bytes_));
+  if (const Result<void> room = CheckRoomToSort(options, {}, all_bytes_); !room) {
+    FIRN_TRY(WarnOrStop(room.error().context));
+  }
   options.note = [this](const std::string& note) {
     progress_.Clear();
     context_.Warn(note);
@@ -89,7 +91,7 @@ Result<void> LoadInput::MeasureFiles() {
   return {};
 }
 
-// Only a warning, because `unread_bytes` is an estimate.
+// Fails at most once. That is only worth a warning, because `unread_bytes` is an estimate.
 Result<void> LoadInput::CheckRoomToSort(const transfer::InputOptions& options,
                                         transfer::SortSize sorted, std::uint64_t unread_bytes) {
   if (has_warned_of_room_ || sorted.bytes + unread_bytes <= options.memory_bytes) {
@@ -102,7 +104,7 @@ Result<void> LoadInput::CheckRoomToSort(const transfer::InputOptions& options,
                         .bytes = sorted.unwritten_bytes + unread_bytes,
                         .advice = "choose another disk with --temp-dir"});
   has_warned_of_room_ = !room;
-  return room ? room : WarnOrStop(room.error().context);
+  return room;
 }
 
 Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions options,
@@ -120,13 +122,14 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
   const std::uint64_t file_bytes = has_size ? static_cast<std::uint64_t>(status.st_size) : 0;
   const std::uint64_t read_before = read_bytes_;
   const std::uint64_t sorted_before = staged.size().bytes;
-  Result<void> room;
   const auto read = [&](std::span<char> out) -> Result<std::size_t> {
     // Between two reads, few bytes wait to be parsed.
-    room = CheckRoomToSort(
+    const Result<void> room = CheckRoomToSort(
         options, staged.size(),
         UnreadBytes(file_bytes, read_bytes_ - read_before, staged.size().bytes - sorted_before));
-    FIRN_TRY(room);
+    if (!room) {  // Even --strict goes on, because the first rows can mislead.
+      options.note("warning: " + room.error().context);
+    }
     const ssize_t count = posix::RetryOnEintr([&] { return ::read(file, out.data(), out.size()); });
     if (count < 0) {
       return posix::SystemError("read", name, errno);
@@ -139,8 +142,7 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
   };
   options.is_stream = ::lseek(file, 0, SEEK_CUR) < 0;
   options.format = options.format ? options.format : transfer::FormatOfPath(path);
-  const Result<void> done = transfer::ReadRecords(name, read, options, sink);
-  return room ? done : room;  // The reader would blame the current line.
+  return transfer::ReadRecords(name, read, options, sink);
 }
 
 Result<void> LoadInput::SetAside(const transfer::BadRow& row) {
