@@ -394,16 +394,24 @@ def test_a_strict_load_that_fits_goes_on_after_a_wrong_estimate(tmp_path):
     assert done.stdout == "loaded 12000 keys\n" and "firn load: warning: disk: sorting" in done.stderr
 
 
+def test_a_strict_load_that_fits_goes_on_although_its_file_is_larger_than_the_disk(tmp_path):
+    (tmp_path / "rows.csv").write_text("id,name,notes\n" + "".join(f"{i},n,{'x' * 1000}\n" for i in range(12_000)))
+    done = load_with_room(10, "rows.csv --key id --value name --strict")
+    assert done.stdout == "loaded 12000 keys\n" and "firn load: warning: disk: sorting" in done.stderr
+
+
 def test_does_not_warn_about_the_space_that_the_sort_has_already_taken(tmp_path):
     (tmp_path / "rows.csv").write_bytes(growing_rows())
-    assert load_with_room(48, "rows.csv --key id --strict").stdout == "loaded 400000 keys\n"
+    done = load_with_room(48, "rows.csv --key id")
+    assert (done.stdout, done.stderr) == ("loaded 400000 keys\n", "")
 
 
 def test_does_not_expect_a_plain_file_to_grow_like_a_compressed_one(tmp_path):
     for name, encode in (("a.jsonl.gz", gzip.compress), ("b.jsonl", bytes)):
         rows = lines_of(*({"key": f"{name}{i}", "value": "v" * 1000} for i in range(6000)))
         (tmp_path / name).write_bytes(encode(rows.encode()))
-    assert load_with_room(20, "a.jsonl.gz b.jsonl --strict").stdout == "loaded 12000 keys\n"
+    done = load_with_room(20, "a.jsonl.gz b.jsonl")
+    assert (done.stdout, done.stderr) == ("loaded 12000 keys\n", "")
 
 
 def test_firn_v1_keeps_every_byte_and_refuses_what_it_cannot_keep(node):

@@ -36,14 +36,12 @@ std::uint64_t UnreadBytes(std::uint64_t file_bytes, std::uint64_t read_bytes,
 
 Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLoad& staged) {
   FIRN_TRY(MeasureFiles());
-  if (const Result<void> room = CheckRoomToSort(options, {}, all_bytes_); !room) {
-    FIRN_TRY(WarnOrStop(room.error().context));
-  }
   options.note = [this](const std::string& note) {
     progress_.Clear();
     context_.Warn(note);
   };
   options.warn = [this](const std::string& doubt) { return WarnOrStop(doubt); };
+  WarnIfShortOfRoom(options, {}, all_bytes_);
   if (!flags_.bad_rows_path.empty() && !flags_.is_dry_run) {
     FIRN_TRY_ASSIGN(CommandOutput file,
                     CommandOutput::Open(flags_.bad_rows_path, {.may_replace = flags_.may_replace}));
@@ -91,11 +89,11 @@ Result<void> LoadInput::MeasureFiles() {
   return {};
 }
 
-// Fails at most once. That is only worth a warning, because `unread_bytes` is an estimate.
-Result<void> LoadInput::CheckRoomToSort(const transfer::InputOptions& options,
-                                        transfer::SortSize sorted, std::uint64_t unread_bytes) {
+// Warns at most once. Even --strict goes on, because `unread_bytes` can be far too high.
+void LoadInput::WarnIfShortOfRoom(const transfer::InputOptions& options, transfer::SortSize sorted,
+                                  std::uint64_t unread_bytes) {
   if (has_warned_of_room_ || sorted.bytes + unread_bytes <= options.memory_bytes) {
-    return {};
+    return;
   }
   const Result<void> room =
       RequireFreeSpace(*PosixFileSystem(), options.temp_directory,
@@ -103,8 +101,10 @@ Result<void> LoadInput::CheckRoomToSort(const transfer::InputOptions& options,
                                                      : "sorting the rest of the input probably",
                         .bytes = sorted.unwritten_bytes + unread_bytes,
                         .advice = "choose another disk with --temp-dir"});
-  has_warned_of_room_ = !room;
-  return room;
+  if (!room) {
+    has_warned_of_room_ = true;
+    options.note("warning: " + room.error().context);
+  }
 }
 
 Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions options,
@@ -124,12 +124,9 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
   const std::uint64_t sorted_before = staged.size().bytes;
   const auto read = [&](std::span<char> out) -> Result<std::size_t> {
     // Between two reads, few bytes wait to be parsed.
-    const Result<void> room = CheckRoomToSort(
+    WarnIfShortOfRoom(
         options, staged.size(),
         UnreadBytes(file_bytes, read_bytes_ - read_before, staged.size().bytes - sorted_before));
-    if (!room) {  // Even --strict goes on, because the first rows can mislead.
-      options.note("warning: " + room.error().context);
-    }
     const ssize_t count = posix::RetryOnEintr([&] { return ::read(file, out.data(), out.size()); });
     if (count < 0) {
       return posix::SystemError("read", name, errno);

@@ -35,8 +35,8 @@ class LoadInput {
 
  private:
   Result<void> MeasureFiles();
-  Result<void> CheckRoomToSort(const transfer::InputOptions& options, transfer::SortSize sorted,
-                               std::uint64_t unread_bytes);
+  void WarnIfShortOfRoom(const transfer::InputOptions& options, transfer::SortSize sorted,
+                         std::uint64_t unread_bytes);
   Result<void> ReadFile(const std::string& path, transfer::InputOptions options,
                         transfer::RecordSink& sink, const transfer::StagedLoad& staged);
   Result<void> SetAside(const transfer::BadRow& row);
