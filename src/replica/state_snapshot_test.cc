@@ -200,6 +200,16 @@ TEST_F(ResumedFetch, ReusesFetchedFilesAfterPowerLoss) {
   EXPECT_LE(parts, PartsOfAll() + kBefore / 2);
 }
 
+TEST_F(ResumedFetch, ASlowSenderDoesNotAnswerEachRepeatOfARequest) {
+  const std::uint64_t parts = PartsUntilCaughtUp([&] {
+    SteppedScheduler& disk = cluster_.leader().scheduler();
+    disk.HoldLane(kWholeStoreLane, true);
+    cluster_.world.Steps(400);
+    disk.HoldLane(kWholeStoreLane, false);
+  });
+  EXPECT_LE(parts, PartsOfAll() + 1);  // The last repeat can cross the answer.
+}
+
 TEST_F(ResumedFetch, SwitchesToANewLeaderWithoutWaitingForATimeout) {
   PartsUntilCaughtUp([&] {
     cluster_.leader().Kill();

@@ -112,8 +112,14 @@ void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
     transfer->second.idle_ticks = transfer->second.silent_ticks = 0;
     transfer->second.is_borrower &= !ParseTableName(request.file);
   }
+  // A peer repeats its requests after each election timeout. If reads take longer, the repeats
+  // would fill the queue, and every new request would wait for all of them.
+  QueuedRequest queued{.from = from, .request = request};
+  if (queued == being_read_ || std::ranges::find(requests_, queued) != requests_.end()) {
+    return;
+  }
   if (requests_.size() < kQueuedRequestsMax) {
-    requests_.push_back({.from = from, .request = request});
+    requests_.push_back(std::move(queued));
   } else {
     NoteLimitReached(Limit::kSnapshotRequests);
   }
@@ -212,10 +218,11 @@ void CheckpointSource::Turn() {
   // If the archive's store has failed, the peer asks again.
   if (const std::optional<Result<Chunk>> read = reading_.Take(); read && !*read) {
     unreadable_ticks_ = unreadable_ticks_.value_or(0);
+    being_read_ = {};
   } else if (read) {
     const Chunk& chunk = **read;
     unreadable_ticks_.reset();
-    SendChunk(requester_, chunk);
+    SendChunk(std::exchange(being_read_, {}).from, chunk);
     if (chunk.is_gone) {
       Distrust(chunk.request.checkpoint);
     }
@@ -229,7 +236,7 @@ void CheckpointSource::Turn() {
                          (name.empty() || (current_->sizes.contains(name) &&
                                            queued.request.offset <= current_->sizes[name]));
     if (is_here && !name.empty()) {
-      requester_ = queued.from;
+      being_read_ = queued;
       StartReading(queued.request);
       continue;
     }

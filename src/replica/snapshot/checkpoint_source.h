@@ -96,6 +96,8 @@ class CheckpointSource {
   struct QueuedRequest {
     NodeId from;
     FetchRequest request;
+
+    friend bool operator==(const QueuedRequest&, const QueuedRequest&) = default;
   };
 
   std::string PathOf(std::uint64_t id) const;
@@ -114,7 +116,7 @@ class CheckpointSource {
   std::optional<std::uint64_t> unreadable_ticks_;  // Since reads of the archive began to fail.
   std::map<NodeId, Transfer> transfers_;
   std::deque<QueuedRequest> requests_;
-  NodeId requester_;  // Sender of the request being served.
+  QueuedRequest being_read_;  // Empty unless reading_ is in flight.
   LaneTask<Result<Checkpoint>> creating_{context_, kWholeStoreLane};
   LaneTask<Result<Chunk>> reading_{context_, kWholeStoreLane};
   LaneTask<bool> verifying_{context_, kWholeStoreLane};
