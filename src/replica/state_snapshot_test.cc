@@ -137,6 +137,28 @@ TEST(StateSnapshot, InstallationSurvivesCrashesAtAnyPoint) {
   }
 }
 
+// Two peers fetch, so that one request is being read and another waits.
+TEST(StateSnapshot, ASlowSenderAnswersARepeatedRequestOnce) {
+  const auto chunks_with_pause = [](int steps) {
+    ElectedCluster cluster(5);
+    TestReplica& leader = cluster.leader();
+    const NodeId first{leader.id().value % 5 + 1};
+    const NodeId second{first.value % 5 + 1};
+    cluster.world.isolated = {first, second};
+    cluster.Fill(600, 1000, "new");
+    cluster.world.isolated.clear();
+    EXPECT_TRUE(cluster.world.StepUntil([&] { return cluster.world.chunks() >= 20; }));
+    leader.scheduler().HoldLane(kWholeStoreLane, true);
+    cluster.world.Steps(steps);
+    leader.scheduler().HoldLane(kWholeStoreLane, false);
+    cluster.ExpectSame(first.value);
+    cluster.ExpectSame(second.value);
+    return cluster.world.chunks();
+  };
+  // Peers repeat after every 50 steps. The pause ends in between, so no repeat crosses its answer.
+  EXPECT_EQ(chunks_with_pause(425), chunks_with_pause(0));
+}
+
 void FlipByte(FileSystem& disk, const std::string& path, std::size_t at) {
   std::string bytes = ReadWholeFile(disk, path).value();
   ASSERT_LT(at, bytes.size());
@@ -198,16 +220,6 @@ TEST_F(ResumedFetch, ReusesFetchedFilesAfterPowerLoss) {
     away_.Start();
   });
   EXPECT_LE(parts, PartsOfAll() + kBefore / 2);
-}
-
-TEST_F(ResumedFetch, ASlowSenderDoesNotAnswerEachRepeatOfARequest) {
-  const std::uint64_t parts = PartsUntilCaughtUp([&] {
-    SteppedScheduler& disk = cluster_.leader().scheduler();
-    disk.HoldLane(kWholeStoreLane, true);
-    cluster_.world.Steps(400);
-    disk.HoldLane(kWholeStoreLane, false);
-  });
-  EXPECT_LE(parts, PartsOfAll() + 1);  // The last repeat can cross the answer.
 }
 
 TEST_F(ResumedFetch, SwitchesToANewLeaderWithoutWaitingForATimeout) {
