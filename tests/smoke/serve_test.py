@@ -45,6 +45,8 @@ def test_other_users_cannot_read_its_data(directory):
         backup = os.path.join(directory, "backup")
         run("backup", backup, "--endpoints", server.addresses["client"])
         data = os.path.join(directory, "data")
+        until(lambda: not any(name.startswith("checkpoint-") for name in os.listdir(data)),
+              "the server has removed the backup's checkpoint")
         paths = [backup, data]
         for folder, folders, files in os.walk(data):
             paths += [os.path.join(folder, name) for name in folders + files]
