@@ -16,14 +16,14 @@ const { kNativeDatabase } = require('../../lib/internal')
 const { failure, codeOf, contents, newPath } = require('../helpers')
 const { testFeatures } = require('../features')
 const { testWatches } = require('../watches')
+const { pause, resume } = require('./server')
 
-const { FIRN_URL, FIRN_PID, FIRN_METRICS } = process.env
+const { FIRN_URL, FIRN_METRICS } = process.env
 const OPEN = `const db = new (require(${JSON.stringify(require.resolve('../..'))}).FirnLevel)(process.env.FIRN_URL);`
 
 const DATA_METHODS = 'Read|Commit|Exchange'
 
 const times = (length, call) => Promise.all(Array.from({ length }, (_, i) => call(i)))
-const signal = name => process.kill(Number(FIRN_PID), name)
 
 async function open (t, options) {
   const db = new FirnLevel(FIRN_URL, options)
@@ -44,7 +44,7 @@ testWatches(open, () => FIRN_URL)
 test('a stream of changes ends at once while the cluster is silent', async function (t) {
   const db = await open(t, { changeRetention: 3_600_000 })
   const start = await db.snapshot().sequence()
-  signal('SIGSTOP')
+  pause()
   for (const wait of [undefined, 1, Infinity]) {
     const stream = db.changesSince(start, { wait })
     const step = stream.next()
@@ -56,7 +56,7 @@ test('a stream of changes ends at once while the cluster is silent', async funct
   await setImmediate()
   await db.close()
   t.is(await step, 'LEVEL_DATABASE_NOT_OPEN')
-  signal('SIGCONT')
+  resume()
 })
 
 test('a URL with a keyspace is a database of its own', async function (t) {
@@ -84,13 +84,13 @@ test('no call blocks the event loop, and reads see no later write', async functi
   const db = await open(t)
   await db.put('k', 'old')
   for (const write of [() => db.put('k', 'new'), () => db.clear(), () => db.transact(async view => view.put('k', await view.get('k') + '!'))]) {
-    signal('SIGSTOP')
+    pause()
     const [snapshot, iterator] = [db.snapshot(), db.values()]
     const reads = times(100, () => Promise.all([db.get('k'), db.values().all(), db.transaction().then(view => view.get('k'))]))
     const others = Promise.all([write(), snapshot.sequence(), db.keyspace('a'), db.approximateSize('a', 'b'), db.snapshot().close()])
     await setImmediate()
     await fs.promises.stat('.')
-    signal('SIGCONT')
+    resume()
     await others
     t.same([...new Set([await reads, await iterator.next(), db.getSync('k', { snapshot })].flat(3))], ['old'], String(write))
     await db.put('k', 'old')
@@ -146,12 +146,12 @@ test('calls that wait for the server take no thread', async function (t) {
   ]))
   await callAll(1)
   const before = countThreads()
-  signal('SIGSTOP')
+  pause()
   const calls = callAll(500)
   await setImmediate()
   await setImmediate()
   const waiting = countThreads()
-  signal('SIGCONT')
+  resume()
   await calls
   t.ok(Math.max(waiting, countThreads()) <= before, `${before} threads became ${waiting}, and then ${countThreads()}`)
 })
@@ -187,14 +187,13 @@ function takeInterval (t) {
 }
 
 test('close ends the reads that wait for a silent server, and waits for the writes', async function (t) {
-  t.teardown(() => signal('SIGCONT'))
+  t.teardown(resume)
   const tick = takeInterval(t)
   for (const writes of [false, true]) {
     const db = await open(t)
     const [snapshot, transaction, other] = [db.snapshot(), await db.transaction(), await db.keyspace('other')]
     await snapshot.sequence()
-    signal('SIGSTOP')
-    while (!/\) T /.test(fs.readFileSync(`/proc/${FIRN_PID}/stat`, 'utf8')));
+    pause()
     const reads = [db.get('k', { snapshot }), transaction.get('k'), db.transact(view => view.get('k')), other.get('k'),
       db.approximateSize('a', 'b'), db.snapshot().sequence(), ...Array.from({ length: 300 }, () => db.keys().all())]
     const written = writes && db.put('k', 'written')
@@ -203,7 +202,7 @@ test('close ends the reads that wait for a silent server, and waits for the writ
     t.same([...new Set(await Promise.all(reads.map(codeOf)))], ['LEVEL_DATABASE_NOT_OPEN'])
     await (writes || closed)
     tick()
-    signal('SIGCONT')
+    resume()
     await Promise.all([written, closed])
     await db.open()
     t.is(await db.has('k'), writes)
@@ -314,15 +313,15 @@ test('clear deletes more keys than fit into a call', async function (t) {
 
 test('in an outage, queued calls do not wait for one timeout after another', async function (t) {
   const db = new FirnLevel(FIRN_URL.replace('1h', '500ms'))
-  t.teardown(() => { signal('SIGCONT'); return db.close() })
+  t.teardown(() => { resume(); return db.close() })
   while (await codeOf(db.open()));
-  signal('SIGSTOP')
-  while (!await codeOf(db.get('k'))); // The signal takes a moment.
+  pause()
+  t.is(await codeOf(db.get('k')), 'FIRN_UNAVAILABLE')
   const calls = [() => db.get('k'), () => db.keys().all(), () => db.transact(view => view.get('k')), () => db.put('unsent', '')]
   const errors = await Promise.all(calls.map(call => times(300, () => failure(call()))))
   t.same([...new Set(errors.flat().map(error => error.code))], ['FIRN_UNAVAILABLE'])
   for (const each of errors.slice(1)) t.ok(each.some(error => /was not sent/.test(error.message)))
-  signal('SIGCONT')
+  resume()
   while (await codeOf(db.get('k')));
   t.notOk(await new FirnLevel(FIRN_URL).has('unsent'))
 })
@@ -383,12 +382,12 @@ test('calls about files say that they are not supported', async function (t) {
 test('combined writes with an unknown outcome have one ID, and settle before later calls', async function (t) {
   await open(t)
   const db = new FirnLevel(`firn://${new URL(FIRN_URL).host}?timeout=2s`)
-  t.teardown(() => { signal('SIGCONT'); return db.close() })
+  t.teardown(() => { resume(); return db.close() })
   await db.put('log', '')
-  signal('SIGSTOP')
+  pause()
   // The clear is empty, and so cannot fail.
   const [, error, other] = await Promise.all([db.clear({ gt: 'b', lt: 'a' }), failure(db.append('log', 'a')), failure(db.append('log', 'b'))])
-  signal('SIGCONT')
+  resume()
   t.same([error.code, other.writeId], ['FIRN_UNKNOWN_OUTCOME', error.writeId])
   await db.append('log', 'c')
   const log = await db.get('log')
@@ -409,12 +408,12 @@ test('nothing shows a password or a token', async function (t) {
 })
 
 test('a process and a worker thread end while the server does not answer', async function (t) {
-  t.teardown(() => signal('SIGCONT'))
-  const STALL = `db.transaction().then(() => db.put('k', '')).then(() => process.kill(${FIRN_PID}, 'SIGSTOP'))`
+  t.teardown(resume)
+  const STALL = `db.transaction().then(() => db.put('k', '')).then(require(${JSON.stringify(require.resolve('./server'))}).pause)`
   const CALLS = "db.put('k', ''); db.get('k'); db.keys().all(); db.snapshot(); db.transact(view => view.get('k'))"
   for (const end of ['', `.then(() => { ${CALLS}; setImmediate(process.exit) })`]) {
     await promisify(execFile)(process.execPath, ['-e', OPEN + STALL + end])
-    signal('SIGCONT')
+    resume()
   }
   const worker = new Worker(`${OPEN} ${STALL}.then(() => { ${CALLS}; require('worker_threads').parentPort.postMessage('') })`, { eval: true })
   await once(worker, 'message')

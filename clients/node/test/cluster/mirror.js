@@ -9,9 +9,9 @@ const { Worker } = require('worker_threads')
 const test = require('tape')
 const { FirnLevel } = require('../..')
 const { failure, codeOf } = require('../helpers')
+const { pause, resume } = require('./server')
 
-const { FIRN_URL, FIRN_PID } = process.env
-const signal = name => process.kill(Number(FIRN_PID), name)
+const { FIRN_URL } = process.env
 let count = 0
 
 async function openUrl (t, url) {
@@ -32,11 +32,11 @@ async function open (t, parameters = '') {
 }
 
 async function whilePaused (work) {
-  signal('SIGSTOP')
+  pause()
   try {
     return await work()
   } finally {
-    signal('SIGCONT')
+    resume()
   }
 }
 
