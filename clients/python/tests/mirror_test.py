@@ -13,7 +13,7 @@ import firn
 from firn import reports
 from program import run
 from remote_test import Node, paused, url_of
-from waiting import SECONDS_MAX
+from waiting import SECONDS_MAX, until_async
 
 ENDINGS = ["return", "raise", "discard", "commit", "write and commit"]
 
@@ -79,20 +79,25 @@ async def test_asynchronous_reads_need_no_cluster_and_let_other_tasks_run(node, 
 
 
 async def test_a_get_does_not_pass_a_cancelled_write(node, url):
-    async with firn.aio.open(url) as database:
+    async def was_applied():
+        """While the mirror's thread has the connection, the put may be cancelled before it leaves."""
         await database.put("b", "the session is open")
         await database.get("a")
-        before = (await database.mirror_status())["remote_reads"]
         with paused(node):
             put = asyncio.ensure_future(database.put("a", "new"))
             await asyncio.sleep(0)
-            await database.contains("a")  # The put leaves in the same turn.
+            await database.contains("a")  # The put begins in the same turn.
             put.cancel()
             await asyncio.sleep(0)
             assert put.cancelled()
-        value = await database.get("a")
-        assert (await database.mirror_status())["remote_reads"] > before
+            get = asyncio.ensure_future(database.get("a"))
+            await asyncio.sleep(0)
+        value = await get
         assert value == await database.setdefault("a")
+        return value == b"new"
+
+    async with firn.aio.open(url) as database:
+        await until_async(was_applied, "a cancelled put that is applied")
 
 
 @pytest.mark.parametrize("ending", ENDINGS)
