@@ -79,6 +79,34 @@ TEST_F(BadLinkTest, LargeValueTravelsBesideASnapshot) {
   EXPECT_EQ(other.installs(), 1u);
 }
 
+// Returns the chunks that a member receives until it has installed a snapshot.
+std::uint64_t ChunksOfASnapshot(std::uint64_t link_bytes_per_step, bool has_reset) {
+  ElectedCluster cluster(3);
+  TestCluster& world = cluster.world;
+  TestReplica& behind = world.node(cluster.leader().id().value % 3 + 1);
+  behind.Kill();
+  cluster.Fill(8, 600 << 10, "old");
+  cluster.leader().machine().engine().Flush().value();
+  world.Steps(100);
+  world.link_bytes_per_step = link_bytes_per_step;
+  behind.Start();
+  if (has_reset) {
+    EXPECT_TRUE(world.StepUntil([&] { return world.chunks() > 5; }));
+    world.Steps(120);
+    world.ResetConnections();
+  }
+  EXPECT_TRUE(world.StepUntil([&] { return behind.installs() > 0; }, 20'000));
+  return world.chunks();
+}
+
+TEST(NarrowLink, CarriesEachChunkOfASnapshotOnce) {
+  constexpr std::uint64_t kMegabit = 1'250;  // A chunk takes four election timeouts.
+  const std::uint64_t needed = ChunksOfASnapshot(kWideLink, false);
+  ASSERT_GT(needed, 16u);
+  EXPECT_EQ(ChunksOfASnapshot(kMegabit, false), needed);
+  EXPECT_EQ(ChunksOfASnapshot(kMegabit, true), needed);
+}
+
 TEST_F(BadLinkTest, ResetsCostNoElectionAndNoWrite) {
   for (int round = 0; round < 20; ++round) {
     const Write& write = cluster.client.Put(round % 2 == 0 ? leader : follower, "k", "v");

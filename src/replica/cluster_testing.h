@@ -20,6 +20,7 @@
 #include "env/deferral_scope.h"
 #include "replica/replica_testing.h"
 #include "replica/safety_testing.h"
+#include "replica/snapshot/checkpoint_transfer.h"
 #include "replica/state/replica_state.h"
 #include "replica/types/member.h"
 #include "replica/types/peer_message.h"
@@ -143,7 +144,7 @@ class TestCluster {
   std::uint64_t now() const { return now_; }  // In steps.
   Random& random() { return random_; }
 
-  std::uint64_t chunks() const { return chunks_; }          // Checkpoint chunks delivered.
+  std::uint64_t chunks() const { return chunks_; }          // Chunks delivered, without echoes.
   std::uint64_t data_bytes() const { return data_bytes_; }  // Sent, without control messages.
 
   // Adds all links from and to the host to `small_mtu`.
@@ -317,6 +318,10 @@ class TestCluster {
       Report(node, SafetyOf(node).CheckTurn(node));
     }
   }
+  static bool IsChunk(const PeerMessage& message) {
+    return message.kind == PeerMessageKind::kChunk &&
+           !DecodeChunk(message.bytes).value().request.is_echo();
+  }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
 
   bool HasSmallMtu(NodeId host, NodeId member) const {
@@ -417,7 +422,7 @@ class TestCluster {
         on_relay(*to, letter.sender, letter.message.bytes);
         continue;
       }
-      chunks_ += letter.message.kind == PeerMessageKind::kChunk ? 1 : 0;
+      chunks_ += IsChunk(letter.message) ? 1 : 0;
       std::optional<DeferralScope> scope;
       if (admits_guests && to->can_run() && random_.OneIn(2)) {
         scope.emplace();

@@ -137,8 +137,7 @@ TEST(StateSnapshot, InstallationSurvivesCrashesAtAnyPoint) {
   }
 }
 
-// Two peers fetch, so that one request is being read and another waits.
-TEST(StateSnapshot, ASlowSenderAnswersARepeatedRequestOnce) {
+TEST(StateSnapshot, ASlowDiskSendsEachChunkOnce) {
   const auto chunks_with_pause = [](int steps) {
     ElectedCluster cluster(5);
     TestReplica& leader = cluster.leader();
@@ -155,8 +154,7 @@ TEST(StateSnapshot, ASlowSenderAnswersARepeatedRequestOnce) {
     cluster.ExpectSame(second.value);
     return cluster.world.chunks();
   };
-  // Peers repeat after every 50 steps. The pause ends in between, so no repeat crosses its answer.
-  EXPECT_EQ(chunks_with_pause(425), chunks_with_pause(0));
+  EXPECT_EQ(chunks_with_pause(400), chunks_with_pause(0));
 }
 
 void FlipByte(FileSystem& disk, const std::string& path, std::size_t at) {

@@ -61,6 +61,8 @@ struct CheckpointFetcher::Fetch {
   std::uint64_t store = 0;
   std::string path;              // The store's directory; empty until it is created.
   std::uint64_t idle_ticks = 0;  // Since the last chunk arrived.
+  // The offset of the last request, if that is an echo and no chunk has arrived since.
+  std::optional<std::uint64_t> echo;
 
   std::string listing_bytes;
   std::optional<std::vector<ListedFile>> listing;
@@ -120,18 +122,17 @@ void CheckpointFetcher::Begin(NodeId from, Term term, std::string message,
   RequestChunks();
 }
 
+void CheckpointFetcher::Request(const std::string& file, std::uint64_t offset) {
+  const FetchRequest request{.checkpoint = fetch_->checkpoint, .file = file, .offset = offset};
+  context_.peers.Send({PeerMessageKind::kFetch, fetch_->from, Encode(request)});
+  fetch_->echo = request.is_echo() ? std::optional(offset) : std::nullopt;
+}
+
 // Requests the listing one chunk at a time, and files with several chunks in flight.
 void CheckpointFetcher::RequestChunks() {
   Fetch& fetch = *fetch_;
-  const auto request_chunk = [&](const std::string& name, std::uint64_t offset) {
-    const FetchRequest request{.checkpoint = fetch.checkpoint, .file = name, .offset = offset};
-    context_.peers.Send({PeerMessageKind::kFetch, fetch.from, Encode(request)});
-  };
   if (!fetch.listing) {
-    return request_chunk({}, fetch.listing_bytes.size());
-  }
-  if (fetch.loan) {
-    fetch.loan->Send();
+    return Request({}, fetch.listing_bytes.size());
   }
   if (!fetch.has_file()) {
     return;
@@ -140,10 +141,15 @@ void CheckpointFetcher::RequestChunks() {
       std::min(fetch.file().size, fetch.download.written + kChunksInFlight * kChunkBytesMax);
   for (; fetch.download.requested < end; fetch.download.requested += kChunkBytesMax) {
     if (!fetch.download.chunks.contains(fetch.download.requested)) {
-      request_chunk(fetch.file().name, fetch.download.requested);
+      Request(fetch.file().name, fetch.download.requested);
     }
   }
 }
+
+// Silence does not tell a lost chunk from a slow disk or a narrow link. There, repeated requests
+// would pile up, and their answers would delay the next chunks, and so cause more repeats. An echo
+// travels behind the chunks, so those that are missing when it returns are lost.
+void CheckpointFetcher::RequestEcho() { Request({}, fetch_->echo ? *fetch_->echo : next_echo_++); }
 
 void CheckpointFetcher::Receive(NodeId from, const Chunk& chunk) {
   if (!fetch_ || from != fetch_->from || chunk.request.checkpoint != fetch_->checkpoint) {
@@ -164,8 +170,16 @@ void CheckpointFetcher::Receive(NodeId from, const Chunk& chunk) {
   if (fetch.is_aborted) {
     return;
   }
-  fetch.idle_ticks = 0;
   const std::uint64_t offset = chunk.request.offset;
+  if (chunk.request.is_echo()) {
+    if (offset == fetch.echo) {
+      fetch.download.requested = fetch.download.written;
+      RequestChunks();
+    }
+    return;
+  }
+  fetch.idle_ticks = 0;
+  fetch.echo.reset();
   if (!fetch.listing && chunk.request.file.empty() && offset == fetch.listing_bytes.size()) {
     fetch.listing_bytes += chunk.bytes;
     if (chunk.bytes.size() == kChunkBytesMax && fetch.listing_bytes.size() <= kListingBytesMax) {
@@ -219,8 +233,11 @@ void CheckpointFetcher::Tick() {
                        "and the network");
     fetch_->is_aborted = true;
   } else if (fetch_->idle_ticks % context_.config.election_ticks == 0) {
-    fetch_->download.requested = fetch_->download.written;
-    RequestChunks();
+    if (!fetch_->listing || fetch_->has_file()) {
+      RequestEcho();
+    } else if (fetch_->loan) {
+      fetch_->loan->Send();
+    }
   }
 }
 

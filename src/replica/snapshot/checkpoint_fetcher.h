@@ -72,7 +72,9 @@ class CheckpointFetcher {
   using ReusableFiles = std::map<std::string, ReusableFile>;  // By name.
 
   bool is_busy() const;
+  void Request(const std::string& file, std::uint64_t offset);
   void RequestChunks();
+  void RequestEcho();
   void Advance();
   void ConsiderLoan();
   void SettleLoan(Result<ObjectList> loan);
@@ -93,6 +95,7 @@ class CheckpointFetcher {
   std::uint64_t loan_pause_ticks_ = 0;          // Until the next request.
   bool skips_loan_ = false;                     // In the next fetch.
   std::uint64_t stores_ = 0;                    // The next store's number.
+  std::uint64_t next_echo_ = FetchRequest::kFirstEcho;
   std::unique_ptr<Fetch> fetch_;
   // Files from earlier fetches, and the stores that hold them.
   ReusableFiles reusable_;

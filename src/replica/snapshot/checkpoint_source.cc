@@ -112,14 +112,8 @@ void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
     transfer->second.idle_ticks = transfer->second.silent_ticks = 0;
     transfer->second.is_borrower &= !ParseTableName(request.file);
   }
-  // A peer repeats its requests after each election timeout. If reads take longer, the repeats
-  // would fill the queue, and every new request would wait for all of them.
-  QueuedRequest queued{.from = from, .request = request};
-  if (queued == being_read_ || std::ranges::find(requests_, queued) != requests_.end()) {
-    return;
-  }
   if (requests_.size() < kQueuedRequestsMax) {
-    requests_.push_back(std::move(queued));
+    requests_.push_back({.from = from, .request = request});
   } else {
     NoteLimitReached(Limit::kSnapshotRequests);
   }
@@ -218,11 +212,10 @@ void CheckpointSource::Turn() {
   // If the archive's store has failed, the peer asks again.
   if (const std::optional<Result<Chunk>> read = reading_.Take(); read && !*read) {
     unreadable_ticks_ = unreadable_ticks_.value_or(0);
-    being_read_ = {};
   } else if (read) {
     const Chunk& chunk = **read;
     unreadable_ticks_.reset();
-    SendChunk(std::exchange(being_read_, {}).from, chunk);
+    SendChunk(requester_, chunk);
     if (chunk.is_gone) {
       Distrust(chunk.request.checkpoint);
     }
@@ -236,7 +229,7 @@ void CheckpointSource::Turn() {
                          (name.empty() || (current_->sizes.contains(name) &&
                                            queued.request.offset <= current_->sizes[name]));
     if (is_here && !name.empty()) {
-      being_read_ = queued;
+      requester_ = queued.from;
       StartReading(queued.request);
       continue;
     }

@@ -96,8 +96,6 @@ class CheckpointSource {
   struct QueuedRequest {
     NodeId from;
     FetchRequest request;
-
-    friend bool operator==(const QueuedRequest&, const QueuedRequest&) = default;
   };
 
   std::string PathOf(std::uint64_t id) const;
@@ -116,7 +114,7 @@ class CheckpointSource {
   std::optional<std::uint64_t> unreadable_ticks_;  // Since reads of the archive began to fail.
   std::map<NodeId, Transfer> transfers_;
   std::deque<QueuedRequest> requests_;
-  QueuedRequest being_read_;  // Empty unless reading_ is in flight.
+  NodeId requester_;  // Sender of the request being served.
   LaneTask<Result<Checkpoint>> creating_{context_, kWholeStoreLane};
   LaneTask<Result<Chunk>> reading_{context_, kWholeStoreLane};
   LaneTask<bool> verifying_{context_, kWholeStoreLane};

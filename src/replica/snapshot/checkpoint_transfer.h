@@ -30,6 +30,11 @@ struct FetchRequest {
   std::string file;
   std::uint64_t offset = 0;
 
+  // An echo asks for a place beyond any listing. Every release answers it with an empty chunk,
+  // after the requests before it.
+  static constexpr std::uint64_t kFirstEcho = std::uint64_t{1} << 32;
+  bool is_echo() const { return file.empty() && offset >= kFirstEcho; }
+
   friend bool operator==(const FetchRequest&, const FetchRequest&) = default;
 };
 std::string Encode(const FetchRequest& request);
