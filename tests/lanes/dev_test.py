@@ -101,6 +101,11 @@ def test_the_release_check_says_what_did_not_pass(dev, commands, status, said):
     assert code == status and said in output
 
 
+def test_the_log_ends_with_what_the_failed_tests_said(dev):
+    code, output = dev("cmd_soak 1 gcc fuzz", ctest="echo 'E   assert 1 > 1'; false")
+    assert code == 1 and "E   assert 1 > 1" in output.partition("== times")[2]
+
+
 @pytest.mark.parametrize("seconds, warns", [(100, False), (9000, True)])
 def test_the_release_check_prints_its_times_and_warns_over_its_budget(dev, seconds, warns):
     # Once it is unset, SECONDS is a plain variable, which each lane advances by 7.

@@ -40,9 +40,15 @@ run_ctest() { # preset, then ctest arguments
     status=1
   cat "$log" >>"$LANE_LOG" || status=1
   [ "$status" -eq 0 ] && return
-  say "what the failed tests of $preset said, in short"
-  grep -a -A 6 -E '^E  |^not ok |: Failure$|: FAIL|Sanitizer: ' "$log" | tail -n 60
+  quote_failures "$preset" "$log"
   return 1
+}
+
+quote_failures() { # NAME LOG
+  local said
+  said=$(grep -a -A 6 -E '^E  |^not ok |: Failure$|: FAIL|Sanitizer: ' "$2" | tail -n 60) || return 0
+  say "what the failed tests of $1 said, in short"
+  printf '%s\n' "$said"
 }
 
 print_times() { # check|soak [LANE SECONDS]...
@@ -108,6 +114,9 @@ report_lanes() { # check|soak
 }
 
 fail_unless_lanes_passed() {
+  local lane
+  # Once more, because the end of a long log may be all that CI shows.
+  for lane in "${FAILED[@]}"; do quote_failures "$lane" "build/lanes/$lane.log"; done
   [ "${#FAILED[@]}" -eq 0 ] || fail "failed lanes: ${FAILED[*]}"
   [ "${#INCOMPLETE[@]}" -eq 0 ] || exit 1
 }
