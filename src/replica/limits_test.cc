@@ -43,9 +43,9 @@ TEST_F(ReplicaLimits, DropsMessagesThatPileUpBetweenTurns) {
 TEST_F(ReplicaLimits, DropsExcessRequestsForSnapshotChunks) {
   const ExpectedLimit limit(Limit::kSnapshotRequests);
   MakeFollowerNeedASnapshot();
-  for (int i = 0; i < 65; ++i) {
+  for (std::uint64_t offset = 0; offset < 65; ++offset) {
     leader().replica().Receive(follower_.id(), PeerMessageKind::kFetch,
-                               Encode(FetchRequest{.checkpoint = 7, .file = {}}));
+                               Encode(FetchRequest{.checkpoint = 7, .file = {}, .offset = offset}));
   }
   world.Step();
 }

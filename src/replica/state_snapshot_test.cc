@@ -157,6 +157,32 @@ TEST(StateSnapshot, ASlowDiskSendsEachChunkOnce) {
   EXPECT_EQ(chunks_with_pause(400), chunks_with_pause(0));
 }
 
+// The files have several chunks, and a peer gives up after 1,000 steps without one.
+TEST(StateSnapshot, TwoPeersTakeTurnsAtASlowDisk) {
+  const auto chunks_with_reads_of = [](int steps) {
+    ElectedCluster cluster(5);
+    TestCluster& world = cluster.world;
+    TestReplica& leader = cluster.leader();
+    TestReplica& first = world.node(leader.id().value % 5 + 1);
+    TestReplica& second = world.node(first.id().value % 5 + 1);
+    world.isolated = {first.id(), second.id()};
+    cluster.Fill(2, 3 << 20, "new");
+    cluster.Fill(200, 1000, "more");
+    world.isolated.clear();
+    EXPECT_TRUE(world.StepUntil([&] { return world.chunks() >= 2; }));
+    for (int read = 0; read < 200 && (first.installs() == 0 || second.installs() == 0); ++read) {
+      leader.scheduler().HoldLane(kWholeStoreLane, true);
+      world.Steps(steps);
+      leader.scheduler().HoldLane(kWholeStoreLane, false);
+      const std::uint64_t before = world.chunks();
+      world.StepUntil([&] { return world.chunks() > before; }, 20);
+    }
+    EXPECT_EQ(first.installs() + second.installs(), 2u);
+    return world.chunks();
+  };
+  EXPECT_EQ(chunks_with_reads_of(400), chunks_with_reads_of(1));
+}
+
 void FlipByte(FileSystem& disk, const std::string& path, std::size_t at) {
   std::string bytes = ReadWholeFile(disk, path).value();
   ASSERT_LT(at, bytes.size());

@@ -112,8 +112,14 @@ void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
     transfer->second.idle_ticks = transfer->second.silent_ticks = 0;
     transfer->second.is_borrower &= !ParseTableName(request.file);
   }
+  // While it waits, a peer repeats its echo after each election timeout. An earlier release repeats
+  // all its requests.
+  QueuedRequest queued{.from = from, .request = request};
+  if (std::ranges::contains(requests_, queued)) {
+    return;
+  }
   if (requests_.size() < kQueuedRequestsMax) {
-    requests_.push_back({.from = from, .request = request});
+    requests_.push_back(std::move(queued));
   } else {
     NoteLimitReached(Limit::kSnapshotRequests);
   }
@@ -222,8 +228,7 @@ void CheckpointSource::Turn() {
   }
   static_cast<void>(verifying_.Take());
   while (!requests_.empty() && !reading_.is_in_flight()) {
-    const QueuedRequest queued = std::move(requests_.front());
-    requests_.pop_front();
+    const QueuedRequest queued = TakeRequest();
     const std::string& name = queued.request.file;
     const bool is_here = current_ && current_->id == queued.request.checkpoint &&
                          (name.empty() || (current_->sizes.contains(name) &&
@@ -239,6 +244,17 @@ void CheckpointSource::Turn() {
     }
     SendChunk(queued.from, chunk);
   }
+}
+
+// Peers take turns, because one that waited for all reads of another could give up on a slow disk.
+// Each peer's requests keep their order, which echoes rely on.
+CheckpointSource::QueuedRequest CheckpointSource::TakeRequest() {
+  const auto next = std::ranges::min_element(requests_, {}, [this](const QueuedRequest& each) {
+    return std::pair(each.from <= requester_, each.from);
+  });
+  QueuedRequest taken = std::move(*next);
+  requests_.erase(next);
+  return taken;
 }
 
 void CheckpointSource::StartReading(const FetchRequest& request) {

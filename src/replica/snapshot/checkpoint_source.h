@@ -96,6 +96,8 @@ class CheckpointSource {
   struct QueuedRequest {
     NodeId from;
     FetchRequest request;
+
+    friend bool operator==(const QueuedRequest&, const QueuedRequest&) = default;
   };
 
   std::string PathOf(std::uint64_t id) const;
@@ -103,6 +105,7 @@ class CheckpointSource {
   Result<std::string> ReadChunk(const CheckpointFiles& files, const FetchRequest& request,
                                 std::uint64_t size) const;
   void DropCurrent();
+  QueuedRequest TakeRequest();
   void StartReading(const FetchRequest& request);
   void SendChunk(NodeId to, const Chunk& chunk);
 
