@@ -43,11 +43,14 @@ TEST_F(ReplicaLimits, DropsMessagesThatPileUpBetweenTurns) {
 TEST_F(ReplicaLimits, DropsExcessRequestsForSnapshotChunks) {
   const ExpectedLimit limit(Limit::kSnapshotRequests);
   MakeFollowerNeedASnapshot();
-  for (std::uint64_t offset = 0; offset < 65; ++offset) {
-    leader().replica().Receive(follower_.id(), PeerMessageKind::kFetch,
-                               Encode(FetchRequest{.checkpoint = 7, .file = {}, .offset = offset}));
+  for (const std::uint64_t stride : {0u, 1u}) {
+    for (std::uint64_t i = 0; i < 65; ++i) {
+      const FetchRequest request{.checkpoint = 7, .file = {}, .offset = i * stride};
+      leader().replica().Receive(follower_.id(), PeerMessageKind::kFetch, Encode(request));
+    }
+    world.Step();
+    EXPECT_EQ(limit.is_reached(), stride != 0) << "only different requests count";
   }
-  world.Step();
 }
 
 TEST_F(ReplicaLimits, ReportsAndRetriesASnapshotThatCannotBeCreated) {
