@@ -115,7 +115,7 @@ void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
   // While it waits, a peer repeats its echo after each election timeout. An earlier release repeats
   // all its requests.
   QueuedRequest queued{.from = from, .request = request};
-  if (std::ranges::contains(requests_, queued)) {
+  if (std::ranges::find(requests_, queued) != requests_.end()) {
     return;
   }
   if (requests_.size() < kQueuedRequestsMax) {
