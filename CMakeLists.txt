@@ -102,8 +102,7 @@ if(FIRN_SERVER)
   endif()
 endif()
 if(FIRN_TESTS AND FIRN_SERVER)
-  add_subdirectory(tests/released)  # These come after the packages that they test.
-  add_subdirectory(tests/scenarios)
+  add_subdirectory(tests/scenarios)  # It comes after the packages that it tests.
 endif()
 if(FIRN_BENCH)
   add_subdirectory(bench)

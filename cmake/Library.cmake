@@ -18,7 +18,7 @@ if(FIRN_WHOLE_LIBRARY)
 endif()
 
 # The SONAME names the oldest release whose programs can load this library. It changes only with a
-# break of the ABI, which tests/compat forbids.
+# break of the ABI, which tests/compat/abi_test.py detects.
 set(FIRN_COMPATIBLE_VERSION 0.2)
 
 # firn_limit_exports(TARGET MAP): TARGET exports only what the version script MAP lists. A shared

@@ -12,7 +12,7 @@ import shutil
 import subprocess
 import sys
 
-RELEASE, COMMIT = "0.5.0", "33362273"
+RELEASE, COMMIT = "0.6.0", "7775061d"
 ENGINE_TARGETS = ("firn_bench", "firn_bench_records")
 SERVER_TARGETS = ("firn_cli", "firn_bench_threads")
 ROOT = pathlib.Path(__file__).resolve().parents[2]

@@ -42,10 +42,10 @@ set(environment
   CARGO_TARGET_DIR=${CMAKE_CURRENT_BINARY_DIR}/target CARGO_INCREMENTAL=0
   CARGO_PROFILE_DEV_DEBUG=line-tables-only "RUSTFLAGS=${flags}" "RUSTDOCFLAGS=${flags}"
   RUST_BACKTRACE=0 RUSTC_BOOTSTRAP=1)  # Only then does rustdoc check the codes of compile_fail.
-set_property(GLOBAL PROPERTY FIRN_RUST_ENVIRONMENT ${environment})  # For tests/released.
+set_property(GLOBAL PROPERTY FIRN_RUST_ENVIRONMENT ${environment})  # For tests/scenarios.
 firn_python_test(rust_client quick PYTEST tests/crate_test.py ENVIRONMENT ${environment})
 if(FIRN_SERVER)
   firn_python_test(rust_cluster processes PYTEST tests/cluster_test.py ENVIRONMENT ${environment})
 endif()
-firn_python_test(compat.rust extended PYTEST ../../tests/compat/rust_programs_test.py
+firn_python_test(compat.rust extended PYTEST ../../tests/compat/rust_examples_test.py
   ENVIRONMENT ${environment})

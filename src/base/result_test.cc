@@ -63,7 +63,7 @@ TEST(Result, SurvivesAnAssignmentThatThrows) {
   EXPECT_EQ(to.error(), LongError());
 }
 
-// tests/compat runs programs that were compiled with the variant.
+// Programs that were compiled with the variant load this library, whose SONAME is the same.
 template <typename T, typename Held = T>
 constexpr bool kFitsTheVariant = sizeof(Result<T>) == sizeof(std::variant<Held, Error>) &&
                                  alignof(Result<T>) == alignof(std::variant<Held, Error>);

@@ -79,7 +79,7 @@ Options Upgrade(const OptionsV2& old) {
 
 }  // namespace
 
-// The two overloads of Database::Open, as tests/compat/symbols_0.2.0.txt lists them.
+// The two overloads of Database::Open, as tests/compat/symbols.txt lists them.
 [[gnu::visibility("default")]] Result<Database>
 Open(const std::string& directory, const OptionsV2& options) __asm__(
     "_ZN4firn8Database4OpenERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE"

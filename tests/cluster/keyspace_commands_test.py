@@ -10,7 +10,7 @@ import subprocess
 import grpc
 import pytest
 
-import upgrade_test
+import releases
 from archiving import Member, cluster_of, moment
 from firn.v1 import database_pb2, database_pb2_grpc
 from program import PROGRAM, clean_environment, run, try_run
@@ -368,7 +368,7 @@ def test_only_commands_that_write_raise_the_level(tmp_path):
 def test_a_member_of_an_earlier_release_is_named_only_by_what_needs_a_newer_one(tmp_path):
     with (Member(tmp_path / "old", tmp_path / "archive") as old,
           Member(tmp_path / "new", tmp_path / "archive") as new):
-        old.program = upgrade_test.build("0.4.0")
+        old.program = releases.build("0.4.0")
         new.start(join=old.start().addresses["client"])
         until(lambda: old.firn("members").stdout.count("voter") == 2, "two voters", old, new)
         for leader, name in ((old, old.addresses["client"]), (new, f"member {old.addresses['node']}")):

@@ -1,12 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests a rolling upgrade from earlier releases while clients write. FIRN_RELEASES names the folder
-that caches their builds. A program at RELEASE/firn in that folder is used without a build."""
+"""Tests a rolling upgrade from earlier releases while clients write."""
 import asyncio
 import contextlib
 import json
-import os
-import pathlib
-import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -22,44 +18,16 @@ from firn.v1 import kv_pb2, kv_pb2_grpc
 from mirror_agent import MirrorAgent
 from ports import free_address
 from program import PROGRAM, run
+from releases import LAST_RELEASE, RELEASES, build
 from servers import FirnServer, FirnWithStubs
 from session_sample import ExchangeSample, SessionSample, await_highest_level, levels_of
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until, until_async
 
-SOURCE = pathlib.Path(__file__).parents[2]
-RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b",
-            "0.4.0": "54f98ebd", "0.5.0": "33362273"}
-BUILT_IN_DEV = ("0.1.0", "0.2.0-pre", "0.2.0", "0.3.0")  # Later presets use build/program.
 WITHOUT_DELETE_RANGE = ("0.1.0", "0.2.0-pre", "0.2.0")
 WITH_USERS = "0.2.0-pre"  # The first of these releases with authentication.
 USERS = ("root", "ann")
 # The log is so short that a restarted node needs a snapshot from the leader.
 SETTINGS = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}
-
-
-def build(release):
-    """Builds the program of a release."""
-    folder = pathlib.Path(os.environ["FIRN_RELEASES"], release)
-    if (folder / "firn").exists():
-        return folder / "firn"
-    folder.mkdir(parents=True, exist_ok=True)
-    if not (folder / "dev").exists():
-        archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASES[release]],
-                                 capture_output=True)
-        if archive.returncode != 0:
-            pytest.skip(f"this clone does not have the commit {RELEASES[release]}")
-        subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-    # Releases up to 0.3.0 are built unoptimised, which is twice as fast, and took reflection.proto
-    # from the system. The preset of later ones builds quickly by itself. All had Debian's compiler.
-    subprocess.run(["cmake", "--preset", "dev", "-DFIRN_TESTS=OFF", "-DFIRN_BENCH=OFF",
-                    "-DCMAKE_CXX_COMPILER=/usr/bin/g++",
-                    f"-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG -fmacro-prefix-map={folder}/=",
-                    "-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF", f"-DGRPC_PROTO_DIR={SOURCE}/proto"],
-                   cwd=folder, check=True)
-    built = folder / ("build/dev" if release in BUILT_IN_DEV else "build/program")
-    subprocess.run(["cmake", "--build", built, f"-j{len(os.sched_getaffinity(0))}", "--target",
-                    "bin/firn"], cwd=folder, check=True)
-    return built / "bin/firn"
 
 
 class Writer:
@@ -220,7 +188,7 @@ async def test_sessions_and_their_results_outlast_an_upgrade_and_a_new_level(gro
         assert run("get", "old", *endpoints, program=old).stdout == "client\n"
 
 
-@pytest.mark.parametrize("release", ["0.5.0"])
+@pytest.mark.parametrize("release", ["0.5.0", LAST_RELEASE])
 async def test_the_writes_of_many_threads_apply_once_through_an_upgrade(grown, release):
     """The library tries Exchange, which an old member lacks and a mixed cluster refuses."""
     def add_from_threads():
@@ -366,7 +334,7 @@ async def test_an_old_member_that_is_down_counts_with_its_recorded_level(grown, 
         await all_agree(cluster)
 
 
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", LAST_RELEASE])
 async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp_path, release):
     old = await asyncio.to_thread(build, release)
     archive = tmp_path / "archive"
@@ -470,7 +438,7 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
         await all_agree(cluster)
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0", "0.5.0", LAST_RELEASE])
 @pytest.mark.parametrize("has_peer_urls", [False, True])
 @pytest.mark.parametrize("released", ["a", "b", "c"])
 async def test_releases_form_a_cluster_together(tmp_path, release, has_peer_urls, released):

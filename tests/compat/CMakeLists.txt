@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What earlier releases stored. Programs written against them, program_0.1.0.cc among others, are
-# compiled by tests/install, which also looks for the symbols that they exported.
+# What earlier releases stored, and the examples of the last release's manual.
 firn_test(stored_test SOURCES open_options_test.cc stored_test.cc LINKS firn_archive)
 target_include_directories(stored_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_compile_definitions(stored_test PRIVATE FIRN_CMAKE="${CMAKE_COMMAND}")
@@ -8,14 +7,31 @@ add_executable(write_sample EXCLUDE_FROM_ALL write_sample.cc)
 target_include_directories(write_sample PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(write_sample PRIVATE firn_build_flags firn_archive)
 firn_python_test(compat.c_api quick PYTEST c_api_test.py releases_test.py)
-if(FIRN_INSTALL)
-  firn_python_test(compat.built_for_releases full PYTEST built_for_releases_test.py
-    ENVIRONMENT ${FIRN_CONSUMER_ENVIRONMENT} FIRN_HAS_SERVER=$<$<BOOL:${FIRN_SERVER}>:1>)
-endif()
+firn_python_test(compat.abi full PYTEST abi_test.py ENVIRONMENT ${FIRN_CONSUMER_ENVIRONMENT})
 
 if(FIRN_SERVER)
   firn_python_test(compat.backup quick PYTEST backup_test.py)
   firn_python_test(compat.encryption quick PYTEST encryption_test.py)
   firn_python_test(compat.server quick PYTEST server_test.py)
   firn_python_test(compat.server_archive quick PYTEST server_archive_test.py server_rewind_test.py)
+  firn_python_test(compat.cluster processes PYTEST cluster_test.py)
+
+  # firn_released_manual(NAME LABEL FOLDER PYTEST_ARGUMENT…): tests of the release that follow its pages.
+  function(firn_released_manual name label)
+    firn_python_test(compat.manual.${name} ${label} SCRIPT released_manual.py ${ARGN}
+      ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR} FIRN_NODE_PACKAGE=${FIRN_NODE_PACKAGE})
+  endfunction()
+  # The cases that are left out compare a page with the source, or install Firn.
+  firn_released_manual(commands processes tests/manual readme_test.py tutorial_test.py keys_test.py
+    load_test.py dump_test.py node_test.py space_and_load_test.py archive_test.py -k "not table_of_errors")
+  firn_released_manual(programs processes tests/manual data_test.py python_test.py library_test.py
+    embedded_archive_test.py)
+  firn_released_manual(security processes tests/access manual_test.py)
+  firn_released_manual(protocol processes tests/database manual_test.py)
+  firn_released_manual(go extended tests/manual go_test.py -k "page_runs or from_a_clone")
+  firn_released_manual(server extended tests/manual deploy_test.py ops_test.py -k "not test_rollback")
+  firn_released_manual(recipes extended tests/recipes python_test.py -o "pythonpath=../manual ../../examples/python")
+  if(FIRN_NODE)
+    firn_released_manual(nodejs processes tests/manual nodejs_test.py)
+  endif()
 endif()

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The C API keeps every released function, and covers every method of the public C++ classes."""
-import pathlib
 import re
 
-HERE = pathlib.Path(__file__).resolve().parent
-HEADERS = HERE.parents[1] / "include" / "firn"
+from clone import ROOT
+from releases import LAST_RELEASE, extract
+
+HEADERS = ROOT / "include/firn"
 PREFIXES = {"Database": "firn_", "Transaction": "firn_transaction_", "WriteBatch": "firn_batch_",
             "BulkLoad": "firn_bulk_load_", "ChangeStream": "firn_change_stream_",
             "Iterator": "firn_iterator_"}
@@ -16,15 +17,15 @@ RENAMED = {"firn_get_pinned": "firn_get", "firn_scan": "firn_iterator_new",
            "firn_transaction_new_iterator": "firn_transaction_iterator"}
 
 
-def c_declarations():
-    text = " ".join((HEADERS / "c.h").read_text().split())
+def c_declarations(headers=HEADERS):
+    text = " ".join((headers / "c.h").read_text().split())
     return {name: declaration
             for declaration, name in re.findall(r"FIRN_API ([^;]*?\b(firn_\w+)\(.*?\));", text)}
 
 
-def test_released_functions_keep_their_signatures():
-    released = set((HERE / "c_functions.txt").read_text().splitlines())
-    assert released - set(c_declarations().values()) == set()
+def test_released_functions_keep_their_signatures(tmp_path):
+    released = c_declarations(extract(LAST_RELEASE, tmp_path, "include") / "include/firn")
+    assert released and set(released.values()) - set(c_declarations().values()) == set()
 
 
 def test_every_public_method_has_a_c_function():

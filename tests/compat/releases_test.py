@@ -4,6 +4,9 @@ import json
 import pathlib
 import re
 
+import releases
+from released_manual import EDITS, take_upgrade_steps
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 VERSION = re.search(r"project\(firn VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
@@ -29,26 +32,25 @@ def test_the_manual_lists_every_release():
 
 
 def test_every_release_has_fixtures_and_an_upgrade_test():
-    upgrades = (ROOT / "tests/cluster/upgrade_test.py").read_text()
-    assert RELEASED
-    for version, commit in RELEASED:
+    assert dict(RELEASED) == releases.RELEASES
+    for version, _ in RELEASED:
         for kind, reader in (("engine", "stored_test.cc"), ("server", "server_test.py")):
             assert (HERE / f"{kind}-{version}.tar.xz").exists()
             assert f'"{kind}-{version}"' in (HERE / reader).read_text()
-        assert f'"{version}": "{commit}"' in upgrades
-
-
-def test_the_last_release_has_programs_and_symbols():
-    version, _ = RELEASED[0]
-    for name in ("headers-{}.tar.xz", "c-program-{}.tar.xz", "program_{}.cc", "symbols_{}.txt"):
-        assert (HERE / name.format(version)).exists()
 
 
 def test_the_last_release_is_in_the_release_check_and_the_first_upgrade() -> None:
     version, commit = RELEASED[0]
-    suites = (ROOT / "tests/released/CMakeLists.txt").read_text()
-    assert f"\nfirn_released_tests({version} {commit} processes" in suites
-    assert f"upgrade extended -k {version} ${{agent}})" in (ROOT / "tests/cluster/CMakeLists.txt").read_text()
+    assert (version, commit) == (releases.LAST_RELEASE, releases.LAST_COMMIT)
+    assert f"upgrade extended -k {version})" in (ROOT / "tests/cluster/CMakeLists.txt").read_text()
+
+
+def test_each_step_that_the_released_manual_needs_is_a_break_in_the_changelog(tmp_path):
+    take_upgrade_steps(releases.extract(releases.LAST_RELEASE, tmp_path))
+    unreleased = (ROOT / "CHANGELOG.md").read_text().split(f"\n## {releases.LAST_RELEASE}\n")[0]
+    breaks = re.findall(r"(?m)^\| (.+?) \| .+? \| .+? \|$", unreleased.partition("\n## Unreleased\n")[2])
+    for step in EDITS.get("step", ()):
+        assert sum(change.startswith(step["change"]) for change in breaks) == 1, step
 
 
 def test_the_benchmarks_run_the_last_release() -> None:

@@ -2,6 +2,7 @@
 """The promise about a server's directory: `firn serve` starts on what any release left, serves all
 of it, and goes on from there."""
 import base64
+import copy
 import hashlib
 import json
 import lzma
@@ -278,20 +279,26 @@ class TestStored:
                 assert lease["keys"] == [base64.b64encode(b"held").decode()]
                 assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "40"
 
-    def test_a_killed_node_of_0_5_0_keeps_its_data_changes_and_sessions(self, tmp_path):
+    @pytest.mark.parametrize("name, first_revision, stored_sessions", [
+        ("server-0.5.0", 720896, [
+            SessionSample(655360, [[1310720, 1376256], [1900544, 1966080], [2490368, 2555904]]),
+            SessionSample(2686976, [[2752512, 2818048]])]),
+        ("server-0.6.0", 851968, [
+            SessionSample(6450462785965425, [[1900544, 1966080], [2031616, 2097152]]),
+            ExchangeSample(6450462786686321, [[2621440, 0, 0, 2621442]])])])
+    def test_a_killed_node_keeps_its_data_changes_and_sessions(self, tmp_path, name, first_revision,
+                                                               stored_sessions):
         """The last round and the second session are only in the log. That release gave these
         results. The first start raises the cluster level, if this release has a higher one."""
-        unpack("server-0.5.0", tmp_path)
+        unpack(name, tmp_path)
         assert b"packed pages" in firn("inspect", "table", tmp_path / "data/store-1/L1_003.sst")
-        sessions = [
-            SessionSample(655360, [[1310720, 1376256], [1900544, 1966080], [2490368, 2555904]]),
-            SessionSample(2686976, [[2752512, 2818048]])]
+        sessions = copy.deepcopy(stored_sessions)
         for _ in range(2):
             with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
                 await_highest_level(server)
                 counters, _ = expect_sample_of_0_5_0(server)
                 assert [change.mutation.WhichOneof("operation")
-                        for change in DatabaseCalls(server).changes(counters, 720896)] == [
+                        for change in DatabaseCalls(server).changes(counters, first_revision)] == [
                     "add", "append", "put", "delete_range"] * 3
                 sessions.append(SessionSample.open(server))
                 for session in sessions:
@@ -300,9 +307,10 @@ class TestStored:
                 firn("compact", "--all", "--node", server.addresses["client"])
                 assert server.stop() == 0, server.log()
 
-    def test_a_backup_of_0_5_0_is_restored_whole(self, tmp_path):
+    @pytest.mark.parametrize("release", ["0.5.0", "0.6.0"])
+    def test_a_backup_is_restored_whole(self, tmp_path, release):
         backup = tmp_path / "backup.firn"
-        backup.write_bytes(lzma.decompress((FOLDER / "backup-0.5.0.firn.xz").read_bytes()))
+        backup.write_bytes(lzma.decompress((FOLDER / f"backup-{release}.firn.xz").read_bytes()))
         firn("restore", backup, "--data", tmp_path / "data")
         with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
             expect_sample_of_0_5_0(server)

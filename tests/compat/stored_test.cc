@@ -487,6 +487,24 @@ TEST(StoredBy050, OpensWholeAndGoesOn) {
   ExpectHoldsKinds(root + "killed");
 }
 
+// The program of 0.6.0 computed these digests. No entry expires before 2076.
+TEST(StoredBy060, ReadsAsInThatReleaseAndContinuesItsArchive) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.6.0", directory.path()));
+  const std::string root = directory.path() + "/";
+  const auto archive = OpenDirectoryStore(root + "archive").value();
+  RestoreArchive(archive, root + "first", {.sequence = 40016}).value();
+  RestoreArchive(archive, root + "second", {.sequence = 40070}).value();
+  RestoreArchive(archive, root + "newest").value();
+  for (const bool compacts : {false, true}) {
+    EXPECT_EQ(Digest(root + "db", compacts), "39864 14296352979652877961");
+    EXPECT_EQ(Digest(root + "newest", compacts), "39864 14296352979652877961");
+    EXPECT_EQ(Digest(root + "first", compacts), "39958 2922654582478487969");
+    EXPECT_EQ(Digest(root + "second", compacts), "39911 2706468818071119516");
+  }
+  ExpectContinuesAtItsUrl({"engine-0.6.0", "db", "archive"});
+}
+
 TEST(StoredSuper, HasItsWritersOptionsAndShowsADeletedLog) {
   const TemporaryDirectory directory;
   ASSERT_NO_FATAL_FAILURE(Unpack("super-640777a", directory.path()));

@@ -7,11 +7,10 @@ import subprocess
 import tempfile
 
 from clone import ROOT
-from shared_object import exported, run
+from shared_object import run
 
 BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
 CONSUMER = ROOT / "tests/install/consumer"
-COMPAT = ROOT / "tests/compat"
 COMPILERS = ("g++", "clang++-19")
 PEDANTIC = ("-Wall", "-Wextra", "-Wpedantic", "-Wshadow", "-Wconversion", "-Werror")
 
@@ -77,27 +76,6 @@ class TestInstalled:
         source.write_text(example[1], "utf-8")
         program = self.compile(source, "example", *PEDANTIC, *self.flags("--libs"))
         assert run(program, cwd=self.root, env=self.environment) == "user:1 is Alice\n"
-
-    def test_programs_written_against_earlier_releases_compile_and_run(self):
-        programs = sorted(COMPAT.glob("program_*.cc"))
-        assert programs
-        for source in programs:
-            program = self.compile(source, source.stem, *self.flags("--libs"))
-            # One that comes with headers overwrites their padding, where newer ones have fields.
-            for headers in COMPAT.glob(source.stem.replace("program_", "headers-") + ".tar.xz"):
-                old = tempfile.mkdtemp(dir=self.root)
-                run("tar", "-xf", headers, "-C", old)
-                run("g++", "-std=c++20", "-I", old, source, *self.flags("--libs"), "-o", program)
-            self.check(program)
-
-    def test_symbols_of_earlier_releases_are_still_exported(self):
-        names = set(exported(self.library, demangled=False))
-        lists = sorted(COMPAT.glob("symbols_*.txt"))
-        assert lists
-        for path in lists:
-            promised = set(re.sub("@.*", "", path.read_text("utf-8")).split())
-            assert promised
-            assert sorted(promised - names) == [], path.name
 
     def test_partial_option_initializers_compile_without_warnings(self):
         include = self.prefix / "include"

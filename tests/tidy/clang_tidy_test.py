@@ -183,8 +183,8 @@ def test_a_shallow_clone_checks_everything_and_says_so(project, capsys):
     assert "lacks release 1.0.0" in capsys.readouterr().out
 
 
-def test_the_real_list_of_releases_is_understood(project, capsys):
-    project.write(last_release.RELEASES, (ROOT / last_release.RELEASES).read_text())
+def test_the_real_name_of_the_last_release_is_understood(project, capsys):
+    project.write(last_release.LAST_RELEASE, (ROOT / last_release.LAST_RELEASE).read_text())
     assert lint(project) == (ALL, [])
     assert "lacks release" in capsys.readouterr().out
 

@@ -26,8 +26,7 @@ class Repository:
         return self.git("rev-parse", "--short=8", "HEAD")
 
     def release(self):
-        earlier = (self.root / last_release.RELEASES).read_text()
-        self.write(last_release.RELEASES, f"{earlier}firn_released_tests(1.0.0 {self.commit()})")
+        self.write(last_release.LAST_RELEASE, f"1.0.0 {self.commit()}")
         self.commit()
 
     def clone(self, *options):
@@ -44,7 +43,7 @@ def _repository(tmp_path, monkeypatch):
     monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     repository = Repository(tmp_path.resolve() / "project")
-    repository.write(last_release.RELEASES, "")
+    repository.write(last_release.LAST_RELEASE, "")
     repository.git("init")
     repository.release()
     return repository

@@ -4,11 +4,10 @@
 import contextlib
 import functools
 import pathlib
-import re
 import subprocess
 from collections.abc import Callable, Iterator
 
-RELEASES = "tests/released/CMakeLists.txt"
+LAST_RELEASE = "tests/compat/last_release.txt"
 
 # Returns the text of a file, given its path from the root, or None if there is no such file.
 Reader = Callable[[str], bytes | None]
@@ -17,8 +16,7 @@ Reader = Callable[[str], bytes | None]
 @contextlib.contextmanager
 def open_last_release(root: pathlib.Path) -> Iterator[Reader]:
     """If the clone lacks the release, this says so, and the reader finds no file."""
-    version, commit = re.findall(r"^firn_released_tests\((\S+) (\w+)",
-                                 (root / RELEASES).read_text(encoding="utf-8"), re.MULTILINE)[-1]
+    version, commit = (root / LAST_RELEASE).read_text(encoding="utf-8").split()
     with subprocess.Popen(["git", "cat-file", "--batch"], cwd=root,
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as git:
         @functools.cache

@@ -70,7 +70,7 @@ using namespace firn;
 using namespace firn::c;
 
 firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
-  // Released programs expect this to fail (tests/compat), so later codecs are set by name.
+  // firn/c.h promises that this fails, so later codecs are set by name.
   if (std::string_view(name) == "compression" &&
       value == static_cast<std::uint64_t>(Compression::kDense)) {
     return OptionError(name, "is out of range: 3");

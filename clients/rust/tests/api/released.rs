@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Programs for the crate of 0.3.0 that its own tests do not cover. tests/compat runs those.
+//! Traits, lifetimes and signatures that programs rely on, although no example shows them.
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
