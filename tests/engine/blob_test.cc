@@ -507,8 +507,8 @@ TEST_F(Blobs, ARepairNamesTheKeyOfALostValue) {
     }
     const RepairReport report =
         Repair({.files = files, .from = kTestDirectory, .to = "/new"}).value();
-    ASSERT_EQ(report.losses.size(), 1u);
-    EXPECT_NE(report.losses[0].find(Key(0)), std::string::npos) << report.losses[0];
+    ASSERT_EQ(report.losses.size(), has_manifest ? 1u : 2u);
+    EXPECT_NE(report.losses.back().find(Key(0)), std::string::npos) << report.losses.back();
     const auto repaired =
         Engine::Open({.files = files, .scheduler = std::make_shared<SteppedScheduler>(1)}, "/new",
                      options_)

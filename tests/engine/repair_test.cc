@@ -149,7 +149,7 @@ TEST_P(Repaired, AMissingFileLosesOnlyItsOwnData) {
       const bool holds_keys = ParseTableName(name) || name.ends_with(".wal");
       if (!holds_keys) {
         EXPECT_EQ(*different, 0u) << Losses();
-        EXPECT_TRUE(report_->is_whole()) << Losses();
+        EXPECT_EQ(report_->is_whole(), !Losses().contains("live tables is unknown")) << Losses();
       } else if (GetParam().closed) {
         EXPECT_TRUE(*different == 0 || !report_->is_whole());
       }
@@ -165,9 +165,8 @@ TEST_P(Repaired, OrdersVersionsBySequenceWithoutAManifest) {
     }
   });
   EXPECT_EQ(different, 0u);
-  EXPECT_TRUE(report_->is_whole()) << Losses();
-  ASSERT_EQ(report_->notes.size(), 1u);
-  EXPECT_NE(report_->notes.front().find("SUPER: missing"), std::string::npos);
+  ASSERT_EQ(report_->losses.size(), 1u) << Losses();
+  EXPECT_NE(report_->losses.front().find("SUPER: missing"), std::string::npos);
 }
 
 // The manifest lacks its last edits, so it does not list every table.
@@ -341,7 +340,7 @@ TEST(Repair, KeepsOperandsAndValuesThatExpire) {
     }
     const auto report = Repair({.files = memory, .from = kTestDirectory, .to = kNew});
     ASSERT_TRUE(report.has_value()) << report.error().Describe();
-    EXPECT_TRUE(report->is_whole());
+    EXPECT_EQ(report->is_whole(), has_manifest);
     const auto repaired = OpenNew(memory, false).value();
     EXPECT_EQ(ReadAll(*repaired).value(), before);
     repaired->CompactRange({}).value();

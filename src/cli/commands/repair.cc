@@ -91,7 +91,7 @@ int Report(const std::string& to, const RepairReport& report) {
   if (report.entries_lost > 0) {
     std::printf("about %" PRIu64 " are lost\n", report.entries_lost);
   } else {
-    std::puts("some are lost");
+    std::puts("some are lost or outdated");
   }
   return kWithLosses;
 }
@@ -157,8 +157,8 @@ manifest, table or log segment. Reports each loss by file, offset and key range.
 and must not be in use. The target must be missing or empty, and needs about as much space as DIR.
 A repair can write larger files than it reads, so leave room for them.
 
-If SUPER or the manifest is lost, deleted keys may reappear, and the report says so. The repaired
-database needs a new prefix for its archive, and the archive's key if the original had one.
+If the manifest is lost, deleted keys may reappear, which counts as a loss. The repaired database
+needs a new prefix for its archive, and the archive's key if the original had one.
 
 Exit codes: 0 no data lost, 3 repaired with the listed losses, 1 failure (output removed).)");
   const auto& from = DirectoryArgument(repair, "Directory of the corrupt database");

@@ -491,10 +491,11 @@ class Repairer {
 
   // The live set is unknown, so uses all tables and resolves conflicts by sequence.
   Result<void> RecoverAllTables() {
-    report_.notes.push_back(
-        known_.damage +
-        ": the set of live tables is unknown, so all table files were combined; "
-        "deleted keys may reappear, and later merge operands apply to their old values");
+    // Only the manifest has the range deletions that were flushed, and names the tables that are
+    // gone.
+    ReportLoss(known_.damage +
+               ": the set of live tables is unknown, so all table files were combined; "
+               "deleted keys may reappear, and later merge operands apply to their old values");
     ReportColdTables();
     std::vector<RepairInput> inputs;
     for (const TableName& table : listing_.tables) {

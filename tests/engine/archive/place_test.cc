@@ -383,7 +383,7 @@ TEST_F(TableCopies, ARepairWithoutAManifestReportsTheColdTables) {
   ASSERT_ARCHIVE_OK(machine_.Close());
   machine_.memory->Delete(PathWith("MANIFEST")).value();
   const auto report = Repair({.files = machine_.memory, .from = kTestDirectory, .to = "/new"});
-  EXPECT_EQ(report.value().losses.size(), 2U);
+  EXPECT_EQ(report.value().losses.size(), 3U) << "the manifest and two tables";
 }
 
 // The tier alone, on threads.
