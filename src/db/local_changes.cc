@@ -76,6 +76,9 @@ class LocalChanges final : public internal::ChangeReader {
         signal().Raise();
       }
     }
+    if (const auto view = engine_->CurrentViewReference(); view->unrecovered_writes != nullptr) {
+      return view->unrecovered_writes->error;
+    }
     return std::optional<Change>();
   }
 

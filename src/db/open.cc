@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/hash.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_lock.h"
 #include "db/directory/leveldb_guard.h"
@@ -74,11 +73,11 @@ class Opener {
     if (opened || opened.error().code != ErrorCode::kCorruption || !setup_.options.wal) {
       return opened;
     }
-    return Error{
-        ErrorCode::kCorruption,
-        opened.error().context +
-            (setup_.options.read_only ? "; " : "; open it read-only to read the rest, or ") +
-            "run 'firn repair " + setup_.directory + " --to NEW' to salvage the readable data"};
+    return Error{ErrorCode::kCorruption,
+                 opened.error().context +
+                     (lacks_table_ ? "; open it read-only to read the rest, or " : "; ") +
+                     "run 'firn repair " + setup_.directory +
+                     " --to NEW' to salvage the readable data"};
   }
 
   // After Run has failed. Returns whether that freed any space. The files for opening go last, one
@@ -279,6 +278,7 @@ class Opener {
                        ": not on this disk: open the database with its archive, or restore that"};
     }
     if (!missing.empty()) {
+      lacks_table_ = !setup_.options.read_only;
       return Error{ErrorCode::kCorruption, tables_->PathOf(missing.front()) + ": missing"};
     }
     std::ranges::set_difference(listing_.tables, live, std::back_inserter(orphans_));
@@ -300,7 +300,7 @@ class Opener {
       replay_ = *std::move(replay);
     } else if (setup_.options.read_only && (replay.error().code == ErrorCode::kCorruption ||
                                             replay.error().code == ErrorCode::kIo)) {
-      FIRN_TRY(ReplayUpToDamage());
+      FIRN_TRY(ReplayAroundDamage());
     } else {
       return std::move(replay).error();
     }
@@ -326,27 +326,13 @@ class Opener {
     last_sequence_ = versions_->last_sequence();
   }
 
-  // Recovers a consistent state by stopping at the damage, because later writes are incomplete.
-  // Records the keys that those writes touch.
-  Result<void> ReplayUpToDamage() {
+  // Succeeds only if the damage has cost no write. Any key might have been in a lost record, so no
+  // read could be trusted.
+  Result<void> ReplayAroundDamage() {
     BeginReplay();
     OriginalFiles originals(setup_.environment.files);
-    auto unrecovered_writes = std::make_shared<UnrecoveredWrites>();
     const LogReceiver receiver{
-        .apply = [this](const LogRecord& record) { return Replay(record.first, record.payload); },
-        .behind_gap =
-            [&unrecovered_writes](std::string_view payload) {
-              // Decode as much of a damaged record as possible.
-              static_cast<void>(VisitOperations(payload, [&](const BatchOperation& operation) {
-                if (operation.kind == Kind::kRangeDelete) {
-                  const RangeTombstone range = operation.Tombstone(kSequenceMax);
-                  unrecovered_writes->ranges.Append(RangeSet::Of({range}, {}));
-                } else {
-                  unrecovered_writes->keys.insert(Hash64(operation.key));
-                }
-                return Result<void>();
-              }));
-            }};
+        .apply = [this](const LogRecord& record) { return Replay(record.first, record.payload); }};
     FIRN_TRY_ASSIGN(
         const SalvagedLog log,
         SalvageLog(originals, setup_.directory,
@@ -354,11 +340,10 @@ class Opener {
     replay_.durable_manifest = log.durable_manifest;
     const std::optional<CleanEnd>& end = versions_->clean_end();
     const bool has_all = end && end->last_sequence == last_sequence_;
-    if (!log.gaps.empty() && !has_all) {
-      unrecovered_writes->error = {
-          ErrorCode::kCorruption,
-          Describe(log.gaps.front()) + "; reads see the state before the corruption"};
-      unrecovered_writes_ = std::move(unrecovered_writes);
+    for (const LogGap& gap : log.gaps) {
+      if (gap.writes || !has_all) {  // A gap that a later record follows has a count.
+        return Error{ErrorCode::kCorruption, Describe(gap)};
+      }
     }
     return {};
   }
@@ -373,7 +358,7 @@ class Opener {
     if (checks_mark) {
       complete = CheckSyncMark(files(), setup_.directory, mark_, last_sequence_);
     }
-    if (complete || unrecovered_writes_ != nullptr) {
+    if (complete) {
       return {};
     }
     Error error = complete.error();
@@ -392,12 +377,7 @@ class Opener {
     } else if (checks_mark && listing_.has_archive) {
       error.context += "; opening the database with its archive brings back what that has";
     }
-    if (!setup_.options.read_only) {
-      return error;
-    }
-    unrecovered_writes_ =
-        std::make_shared<UnrecoveredWrites>(UnrecoveredWrites{.error = std::move(error)});
-    return {};
+    return error;
   }
 
   Result<void> CheckCleanEnd(const CleanEnd& end) const {
@@ -530,7 +510,6 @@ class Opener {
     view->frozen_newest_first = std::move(frozen_);
     view->version = versions_->version();
     view->oldest_readable = last_sequence_;
-    view->unrecovered_writes = std::move(unrecovered_writes_);
     memory_->NoteActive(*active_);
     memory_->SizeCache();
     return {.setup = setup_,
@@ -589,6 +568,7 @@ class Opener {
   std::shared_ptr<const FileLock> lock_;
   DirectoryListing listing_;
   bool is_new_ = false;
+  bool lacks_table_ = false;        // The open has failed for that, and a read-only one would not.
   std::vector<TableName> orphans_;  // Tables on disk that are not live.
   ReplayReport replay_;
   SyncMark mark_;
@@ -599,7 +579,6 @@ class Opener {
   std::optional<InsertionQueue> insertions_;  // Pending insertions into active_.
   std::string replayed_;                      // The records that insertions_ points into.
   std::vector<FrozenMemtable> frozen_;
-  std::shared_ptr<const UnrecoveredWrites> unrecovered_writes_;
   SequenceNumber last_sequence_;
   std::uint64_t next_ticket_ = 1;
 };

@@ -2,8 +2,7 @@
 //
 // Corrupts files at rest: flips bits, and truncates, doubles, empties, zeroes, deletes or renames
 // files. Every read must return the right value or an error that names the file. The one exception
-// is the log tail, which may be lost if no intact header shows that it was synced. A read-only open
-// may omit synced writes too, provided that every scan ends with an error.
+// is the log tail, which may be lost if no intact header shows that it was synced.
 //
 // Half of the opens are writable. Some of them then compact and reopen, to check that background
 // work does not mask corruption. After some failed opens the file is restored, to check that the
@@ -68,14 +67,12 @@ class DamageTrial {
     if (!opened) {
       ++tally_.refused;
       ExpectNames(damage, opened.error());
-      EXPECT_TRUE(!options.read_only || !IsTableOrLog(damage)) << opened.error().Describe();
+      EXPECT_TRUE(!options.read_only || !IsOneTable(damage)) << opened.error().Describe();
       if (!options.read_only && random_.OneIn(8)) {
         ExpectNothingDestroyed(damage, *files);
       }
       return;
     }
-    is_cut_ = engine.engine().CurrentViewReference()->unrecovered_writes != nullptr;
-    EXPECT_TRUE(!is_cut_ || options.read_only);
     History::Content expected = Settle(engine, damage);
     Examine(engine, damage, expected);
     if (!options.read_only && random_.OneIn(8)) {
@@ -107,20 +104,9 @@ class DamageTrial {
     EXPECT_TRUE(*content == specimen_.content()) << "a refused opening has destroyed something";
   }
 
-  // Damage to a single table or log segment never prevents a read-only open.
-  static bool IsTableOrLog(const Damage& damage) {
-    return damage.files.size() == 1 &&
-           (damage.Touches(".wal") || damage.Touches(".sst") || damage.Touches(".blob"));
-  }
-
-  // Returns the rows of a scan, ignoring its status.
-  static History::Content Shown(const Engine& engine) {
-    History::Content content;
-    Iterator iterator = engine.NewIterator({});
-    for (iterator.SeekToFirst(); iterator.valid(); iterator.Next()) {
-      content.emplace(iterator.key(), iterator.value());
-    }
-    return content;
+  // Damage to a single table never prevents a read-only open.
+  static bool IsOneTable(const Damage& damage) {
+    return damage.files.size() == 1 && (damage.Touches(".sst") || damage.Touches(".blob"));
   }
 
   // Returns the expected content: everything, or the surviving prefix if the log is damaged.
@@ -128,8 +114,7 @@ class DamageTrial {
     if (!damage.Touches(".wal")) {
       return specimen_.content();
     }
-    Result<History::Content> content =
-        is_cut_ ? Result<History::Content>(Shown(engine.engine())) : ReadAll(engine.engine());
+    Result<History::Content> content = ReadAll(engine.engine());
     if (!content) {
       ADD_FAILURE() << "damage to the log, but " << content.error().Describe();
       return specimen_.content();
@@ -137,8 +122,7 @@ class DamageTrial {
     if (*content != specimen_.content()) {
       ++tally_.shorter;
       const std::size_t all = specimen_.history().begun();
-      const auto length =
-          specimen_.history().PrefixThatGives(*content, {is_cut_ ? 0 : least_, all});
+      const auto length = specimen_.history().PrefixThatGives(*content, {least_, all});
       const auto any = specimen_.history().PrefixThatGives(*content, {0, all});
       EXPECT_TRUE(length.has_value())
           << "of " << all << " writes " << least_ << " were known to be synced, "
@@ -157,7 +141,7 @@ class DamageTrial {
     if (!verified) {
       ExpectNames(damage, verified.error());
     }
-    EXPECT_EQ(verified.has_value(), !ReachesTables(damage) && !is_cut_) << "what Verify says";
+    EXPECT_EQ(verified.has_value(), !ReachesTables(damage)) << "what Verify says";
   }
 
   // Whether the damage affects a live table.
@@ -219,7 +203,6 @@ class DamageTrial {
       return false;
     }
     EXPECT_TRUE(everything_seen) << "a scan ends early without an error";
-    EXPECT_FALSE(is_cut_) << "a scan does not say what it cannot show";
     return true;
   }
 
@@ -255,7 +238,6 @@ class DamageTrial {
   Random random_;
   Tally tally_;
   std::size_t least_ = 0;  // Minimum number of writes to recover.
-  bool is_cut_ = false;    // A read-only open stopped at damage in the log.
 };
 
 // Kinds of damage.

@@ -41,9 +41,7 @@ class DeletedLog : public testing::Test {
     for (const char* part : {".wal", "missing", "firn repair"}) {
       EXPECT_NE(opened.error().context.find(part), std::string::npos) << opened.error().context;
     }
-    test_.Open({.read_only = true}).value();
-    EXPECT_FALSE(test_.engine().Verify().has_value());
-    test_.Close().value();
+    EXPECT_EQ(test_.Open({.read_only = true}).error().code, ErrorCode::kCorruption);
     EXPECT_FALSE(Repair({.files = test_.shared_memory(), .from = kTestDirectory, .to = "/new"})
                      .value()
                      .is_whole());

@@ -148,17 +148,7 @@ TEST_F(Reopened, DetectsAMissingSegmentAfterACleanClose) {
 
     Options reading = options_;
     reading.read_only = true;
-    ASSERT_TRUE(engine_.Open(reading).has_value());
-    ExpectAll(1);
-    EXPECT_EQ(engine_.Get("key1").value(), std::nullopt);
-    Iterator iterator = engine_.engine().NewIterator({});
-    iterator.SeekToFirst();
-    EXPECT_TRUE(iterator.valid() && iterator.status());
-    iterator.Next();
-    EXPECT_FALSE(iterator.valid());
-    EXPECT_EQ(iterator.status().error().code, ErrorCode::kCorruption);
-    EXPECT_EQ(engine_.engine().Verify().error().code, ErrorCode::kCorruption);
-    ASSERT_TRUE(engine_.Close().has_value());
+    EXPECT_EQ(engine_.Open(reading).error().code, ErrorCode::kCorruption);
   }
   engine_.memory().SetContent(PathOf(name), bytes);
   Open();

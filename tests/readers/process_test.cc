@@ -192,7 +192,7 @@ TEST(ReaderProcess, StopsWhenItsDatabaseIsReplaced) {
   EXPECT_EQ(reader.CatchUp().error().code, ErrorCode::kNotFound);
   Database::Open(directory).value().Put("k", "second").value();
   EXPECT_EQ(reader.CatchUp().error().code, ErrorCode::kNotFound);
-  EXPECT_EQ(reader.database().Get("k").value(), "first");
+  EXPECT_EQ(reader.database().Get("k").error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(Reader::Open(directory).value().database().Get("k").value(), "second");
 }
 

@@ -454,10 +454,49 @@ TEST_F(Readers, StopIfTheWriterLosesWritesThatTheySaw) {
   writer.Put("other", "history").value();
   for (int attempt = 0; attempt < 2; ++attempt) {
     EXPECT_EQ(CodeOf(reader.CatchUp()), ErrorCode::kNotFound);
-    EXPECT_EQ(Seen("k"), "lost");
-    EXPECT_EQ(Seen("other"), std::nullopt);
+    EXPECT_EQ(CodeOf(reader.database().Get("k")), ErrorCode::kUnavailable);
     writer.engine().Flush().value();
   }
+}
+
+TEST_F(Readers, FailTheirReadsWhileTheyCannotFollow) {
+  Start();
+  database.Put("k", "old").value();
+  database.Keyspace("dropped").value();
+  reader.CatchUp().value();
+  const Database dropped = reader.database().Keyspace("dropped").value();
+  const Snapshot before = reader.database().TakeSnapshot();
+  reader.files().Plant({.kind = OperationKind::kRead, .for_ever = true});
+  database.Put("k", "new").value();
+  database.DropKeyspace("dropped").value();
+  reader.Poll(2'000);
+  EXPECT_EQ(Seen("k"), "old");
+  reader.Poll(1'000);
+  const Snapshot during = reader.database().TakeSnapshot();
+  const std::vector<std::string_view> keys = {"k"};
+  EXPECT_EQ(CodeOf(reader.database().Get("k")), ErrorCode::kUnavailable);
+  EXPECT_EQ(CodeOf(reader.database().MultiGet(keys)), ErrorCode::kUnavailable);
+  Iterator rows = reader.database().NewIterator();
+  rows.SeekToFirst();
+  EXPECT_FALSE(rows.valid());
+  EXPECT_EQ(CodeOf(rows.status()), ErrorCode::kUnavailable);
+  EXPECT_EQ(reader.database().Get("k", {.snapshot = &before}).value(), "old");
+  reader.files().ClearFaults();
+  reader.Poll(50);
+  EXPECT_EQ(Seen("k"), "new");
+  EXPECT_EQ(CodeOf(dropped.Get("k")), ErrorCode::kNotFound);
+  EXPECT_EQ(CodeOf(reader.database().Get("k", {.snapshot = &during})), ErrorCode::kUnavailable);
+}
+
+TEST_F(Readers, ReportADeletedLogUntilTheWriterFlushes) {
+  Start();
+  database.Put("k", "synced", {.durability = Durability::kDisk}).value();
+  writer.memory().Delete(LastSegment()).value();
+  TestReader late(writer.shared_memory());
+  EXPECT_EQ(CodeOf(late.Open(SmallOptions())), ErrorCode::kCorruption);
+  database.Flush().value();
+  late.Open(SmallOptions()).value();
+  EXPECT_EQ(late.database().Get("k").value(), "synced");
 }
 
 }  // namespace

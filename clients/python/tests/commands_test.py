@@ -94,11 +94,29 @@ def test_commands_report_a_deleted_log() -> None:
         delete_log("db")
         shutil.copytree("db", "crashed")
         for directory in ("db", "crashed"):
-            for words, code in ((["verify"], 1), (["backup", "monday"], 6), (["dump", "--strict"], 2)):
+            for words, code in ((["verify"], 1), (["backup", "monday"], 6), (["dump"], 6), (["get", "key"], 6)):
                 assert "000001.wal: missing" in run(*words, "--data", directory, exit_code=code).stderr
-            assert "000001.wal: missing" in run("dump", "--data", directory).stderr
+            with pytest.raises(firn.Corruption, match="000001.wal: missing.*firn repair"):
+                firn.open_reader(directory)
+        with pytest.raises(firn.Corruption, match="000001.wal: missing.*firn repair"):
+            firn.open("crashed", read_only=True)
+        run("repair", "crashed", "--to", "salvaged", exit_code=3)
+        assert run("count", "--data", "salvaged").stdout == "0\n"
         database.flush()
         run("verify", "--data", "db")
+
+
+def test_a_repair_without_the_manifest_reports_that_deleted_keys_return() -> None:
+    with firn.open("db") as database:
+        database.update({"a": "1", "user:1": "x", "z": "1"})
+        database.flush()
+        database.delete_range("user:", "user;")
+        database["other"] = "y"
+        database.flush()
+    for manifest in Path("db").glob("MANIFEST*"):
+        manifest.unlink()
+    said = run("repair", "db", "--to", "repaired", exit_code=3).stdout
+    assert "deleted keys may reappear" in said and "nothing is lost" not in said
 
 
 def test_the_archive_brings_back_the_writes_of_a_deleted_log() -> None:

@@ -72,11 +72,15 @@ def test_snapshots_and_keyspaces_follow_too(path, writer):
 
 
 def test_reports_that_its_database_is_gone(path):
-    firn.open(path).close()
+    firn.open(path, change_retention=60).close()
     with firn.open_reader(path, poll_interval=0) as reader:
+        changes = reader.changes_since(0)
         firn.destroy(path)
         with pytest.raises(firn.NotFound, match="a.db"):
             reader.catch_up()
+        for read in (lambda: reader.get("k"), lambda: list(reader.scan()), lambda: list(changes)):
+            with pytest.raises(firn.StoreUnavailable, match="cannot follow.*a.db"):
+                read()
         assert "a.db" in reader.reader_status()["error"]
 
 

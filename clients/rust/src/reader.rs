@@ -39,7 +39,7 @@ pub struct ReaderStatus {
     pub sequence: u64,
     /// Reads see every write that was acknowledged at least this long ago.
     pub lag: Duration,
-    /// Why the last attempt to follow failed. Reads still see the state at `sequence`.
+    /// Why the last attempt to follow failed. If the attempts keep failing, reads fail too.
     pub error: Option<Error>,
 }
 

@@ -20,15 +20,12 @@
 #include "cli/archive/recorded_store.h"
 #include "cli/common/lifetime_text.h"
 #include "cli/common/notation.h"
-#include "cli/common/strict_flag.h"
 #include "db/database_handle.h"
 #include "db/follow/directory_source.h"
 #include "db/open_reader.h"
 #include "db/option_values.h"
 #include "db/recorded_options.h"
 #include "db/tree/event_log.h"
-#include "db/version/superblock.h"
-#include "db/version/sync_mark.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "firn/s3.h"
@@ -88,13 +85,6 @@ Result<void> CheckIsArchiveOf(const LocalRecord& record, const std::shared_ptr<O
 std::uint64_t LimitFor(const LocalRecord& record) {
   constexpr std::uint64_t kNeverReached = std::uint64_t{1} << 60;
   return record.local_bytes_max > 0 ? record.local_bytes_max : kNeverReached;
-}
-
-SyncMark LastKnownWrite(const std::string& directory) {
-  const std::optional<CleanEnd> end =
-      Superblock::Read(*PosixFileSystem(), directory).value_or(SuperSlot{}).clean_end;
-  return end ? SyncMark{end->segment, end->last_sequence}
-             : ReadSyncMark(*PosixFileSystem(), directory);
 }
 
 }  // namespace
@@ -161,12 +151,6 @@ const DirectoryOpener& DirectoryOpener::ForCompaction(
   DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
   opener.compacts_ = true;
   opener.compression_ = compression;
-  return opener;
-}
-
-const DirectoryOpener& DirectoryOpener::With(const StrictFlag& strict) const {
-  DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
-  opener.strict_ = &strict;
   return opener;
 }
 
@@ -316,38 +300,16 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::FollowOnce(const std::string& p
 }
 
 // A reader holds the writer's unflushed writes, so it may need a budget as large as the writer's.
-Result<std::shared_ptr<Engine>> DirectoryOpener::FollowAndCheck(const std::string& directory,
-                                                                Options options,
-                                                                Result<void>& complete) const {
+Result<std::shared_ptr<Engine>> DirectoryOpener::Follow(const std::string& directory,
+                                                        Options options) const {
   constexpr std::size_t kBudgetMax = std::size_t{16} << 30;
   const std::string path = PosixFileSystem()->CanonicalPath(directory);
   options.read_only = true;
-  // The mark is read first, because a running writer advances it.
-  const SyncMark mark = LastKnownWrite(path);
   Result<std::shared_ptr<Engine>> engine = FollowOnce(path, options);
   while (!engine && engine.error().code == ErrorCode::kNoSpace &&
          options.memory_budget_bytes < kBudgetMax) {
     options.memory_budget_bytes *= 4;
     engine = FollowOnce(path, options);
-  }
-  if (engine) {
-    complete = CheckSyncMark(*PosixFileSystem(), path, mark, (*engine)->LatestSequence());
-  }
-  return engine;
-}
-
-Result<std::shared_ptr<Engine>> DirectoryOpener::Follow(const std::string& directory,
-                                                        Options options) const {
-  Result<void> complete;
-  Result<std::shared_ptr<Engine>> engine = FollowAndCheck(directory, std::move(options), complete);
-  if (!complete) {
-    const std::string doubt =
-        complete.error().context + "; run 'firn verify --data " + directory + "'";
-    if (strict_ != nullptr) {
-      FIRN_TRY(strict_->WarnOrStop(doubt));
-    } else {
-      Warn(doubt);
-    }
   }
   return engine;
 }
@@ -361,13 +323,7 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::OpenUnchanged(const std::string
   if (engine || engine.error().code != ErrorCode::kBusy) {
     return engine;
   }
-  Result<void> complete;
-  engine = FollowAndCheck(directory, {}, complete);
-  if (!complete) {
-    return Error{complete.error().code,
-                 complete.error().context + " unless the running program flushes them"};
-  }
-  return engine;
+  return Follow(directory, {});
 }
 
 Result<std::shared_ptr<ObjectStore>> DirectoryOpener::OpenArchive(

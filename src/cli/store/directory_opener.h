@@ -20,8 +20,6 @@
 
 namespace firn::cli {
 
-class StrictFlag;
-
 class DirectoryOpener {
  public:
   // Declares the flags for the archive. The result lives as long as the command.
@@ -36,9 +34,9 @@ class DirectoryOpener {
   Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
                                              Options options) const;
   // Returns the engine of a Reader that advances only with CatchUp. Takes no lock, and changes no
-  // file. Warns if the log lacks synced writes.
+  // file.
   Result<std::shared_ptr<Engine>> Follow(const std::string& directory, Options options) const;
-  // Opens read-only, or follows a running writer. Either checks that the log is complete.
+  // Opens read-only, or follows a running writer.
   Result<std::shared_ptr<Engine>> OpenUnchanged(const std::string& directory) const;
 
   // Returns the database's archive, for reading, even if all tables are local.
@@ -50,9 +48,6 @@ class DirectoryOpener {
 
   // Returns an opener for a command that rewrites tables, with the value of its --compression.
   const DirectoryOpener& ForCompaction(std::optional<Compression> compression) const;
-
-  // Returns an opener whose Follow obeys `strict`, which must outlive its use.
-  const DirectoryOpener& With(const StrictFlag& strict) const;
 
   // The values of --archive and --archive-key-file.
   const std::string& archive_flag() const { return url_; }
@@ -67,15 +62,11 @@ class DirectoryOpener {
   Result<std::shared_ptr<Engine>> FollowOnce(const std::string& path, const Options& options) const;
   Result<void> AdoptForWriting(const std::string& directory, Environment& environment,
                                Options& options) const;
-  // Sets `complete` to an error if the log lacks synced writes.
-  Result<std::shared_ptr<Engine>> FollowAndCheck(const std::string& directory, Options options,
-                                                 Result<void>& complete) const;
   void Warn(const std::string& text) const;
   void WarnIfArchived(const std::string& directory) const;
 
   const Command command_;
   const std::string* keep_changes_ = nullptr;  // Null without the flag.
-  const StrictFlag* strict_ = nullptr;         // Likewise.
   const std::string& url_;
   const KeyFlag key_flag_;
   bool continues_archive_ = true;

@@ -12,6 +12,7 @@
 #include "db/follow/pinned_files.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
+#include "db/version/sync_mark.h"
 #include "env/directory_watch.h"
 #include "env/posix_file_system.h"
 
@@ -36,13 +37,17 @@ class DirectorySource final : public FollowSource {
     }
     if (super_ == nullptr) {
       super_ = *std::move(named);
+      ReadLastKnownWrite({});
       return {};
     }
     FIRN_TRY_ASSIGN(const std::string before, ReadSlots(*super_));
-    FIRN_TRY_ASSIGN(const std::string by_name, ReadSlots(**named));
+    FIRN_TRY_ASSIGN(std::string by_name, ReadSlots(**named, kSyncMarkBytesMax));
     FIRN_TRY_ASSIGN(const std::string after, ReadSlots(*super_));
-    if (before == after && by_name != before) {
+    if (before == after && !by_name.starts_with(before)) {
       is_replaced_ = true;
+    }
+    if (by_name != last_known_from_) {
+      ReadLastKnownWrite(std::move(by_name));
     }
     return CheckSameHistory();
   }
@@ -79,7 +84,13 @@ class DirectorySource final : public FollowSource {
       last_record_ = chunk.records.empty() ? last_record_ : chunk.records.back().first;
       std::erase_if(chunk.records,
                     [sequence](const TailRecord& record) { return record.first <= sequence; });
-      if (chunk.is_last || !chunk.records.empty()) {
+      if (!chunk.records.empty()) {
+        // Only an empty chunk shows where the log ends.
+        chunk.is_last = chunk.is_last && last_known_.sequence <= chunk.records.back().first;
+        return chunk;
+      }
+      if (chunk.is_last) {
+        FIRN_TRY(CheckEndOfLog(sequence));
         return chunk;
       }
     }
@@ -124,8 +135,10 @@ class DirectorySource final : public FollowSource {
   }
 
  private:
-  static Result<std::string> ReadSlots(const ReadableFile& super) {
-    std::string slots(2 * kSlotBytes, '\0');
+  static constexpr std::size_t kSyncMarkBytesMax = 128;  // The mark follows the slots.
+
+  static Result<std::string> ReadSlots(const ReadableFile& super, std::size_t further_bytes = 0) {
+    std::string slots((2 * kSlotBytes) + further_bytes, '\0');
     FIRN_TRY(super.Read(0, slots));
     return slots;
   }
@@ -138,6 +151,33 @@ class DirectorySource final : public FollowSource {
                    directory_ + ": replaced by another database or a copy: open a new reader"};
     }
     return tail_.lost_records() ? *tail_.lost_records() : Result<void>();
+  }
+
+  // Takes the evidence that a writer's open takes (I-E30). If SUPER cannot be read, ReadTree fails.
+  void ReadLastKnownWrite(std::string super_bytes) {
+    const Result<SuperSlot> super = Superblock::Read(*files_, directory_);
+    if (!super) {
+      return;
+    }
+    last_known_from_ = std::move(super_bytes);
+    last_known_ = ReadSyncMark(*files_, directory_);
+    const std::optional<CleanEnd>& end = super->clean_end;
+    // An open that fails to catch up with its archive still closes the log.
+    if (end && (last_known_.sequence <= end->last_sequence ||
+                !ListDirectory(*files_, directory_).value_or(DirectoryListing{}).has_archive)) {
+      last_known_ = {.segment = end->segment, .sequence = end->last_sequence};
+    }
+  }
+
+  Result<void> CheckEndOfLog(SequenceNumber end) const {
+    const Result<void> complete = CheckSyncMark(*files_, directory_, last_known_, end);
+    if (complete) {
+      return {};
+    }
+    return Error{ErrorCode::kCorruption,
+                 complete.error().context +
+                     "; if the writer still runs, make it flush, and otherwise run 'firn repair " +
+                     directory_ + " --to NEW' to salvage the readable data"};
   }
 
   // Takes only the edits that SUPER counts. Later ones may be unsynced, or be a bulk load that the
@@ -189,7 +229,9 @@ class DirectorySource final : public FollowSource {
   std::shared_ptr<const VersionEdit> tree_;
 
   LogTail tail_{*files_, directory_};
-  SequenceNumber last_record_;  // The first sequence of the last record that tail_ returned.
+  SequenceNumber last_record_;   // The first sequence of the last record that tail_ returned.
+  SyncMark last_known_;          // A write that had been synced at the last Refresh.
+  std::string last_known_from_;  // While SUPER has these bytes, last_known_ stays the same.
   std::shared_ptr<DirectoryWatch> watch_;
 };
 

@@ -21,6 +21,8 @@ constexpr std::chrono::seconds kTidyInterval{1};
 constexpr std::chrono::milliseconds kRetryDelay{50};
 constexpr std::chrono::milliseconds kSleepCheckInterval{50};
 constexpr std::chrono::seconds kOpenTimeout{60};
+// For how long reads go on while every attempt to follow fails.
+constexpr std::chrono::seconds kFailureGrace{5};
 constexpr std::size_t kPrepareEveryBytes = 256 << 10;
 
 // Inserts whole records into one memtable. Their bytes must stay valid until Drain.
@@ -243,12 +245,31 @@ Result<bool> Follower::Advance(bool refreshes, const std::function<bool()>& give
       break;
     }
   }
+  if (!has_caught_up && !is_stopped_) {
+    NoteFailure(has_caught_up.error(), start);
+  }
   MutexLock lock(status_mutex_);
   error_ = has_caught_up ? std::nullopt : std::optional(has_caught_up.error());
   if (has_caught_up && *has_caught_up) {
     caught_up_at_ = start;
   }
   return has_caught_up;
+}
+
+// kNotFound means that the database is gone or has another history. A read must not return that
+// code, which its caller would take for a missing keyspace or key.
+void Follower::NoteFailure(const Error& error, std::chrono::nanoseconds start) {
+  const std::chrono::nanoseconds since = failing_since_.value_or(start);
+  failing_since_ = since;
+  if (refuses_reads_ ||
+      (error.code != ErrorCode::kNotFound && setup_.Now() - since < kFailureGrace)) {
+    return;
+  }
+  refuses_reads_ = true;
+  tree_.SetFollowError(
+      Error{error.code == ErrorCode::kCorruption ? error.code : ErrorCode::kUnavailable,
+            "the reader cannot follow its writer, so its data is outdated: " + error.context});
+  uses_.snapshots.watchers().WakeAll();
 }
 
 // A read may fail because the writer has deleted a file. The tree has then changed, and the next
@@ -277,11 +298,18 @@ Result<bool> Follower::RunRound() {
   }
   FIRN_TRY(chunk);
   FIRN_TRY(Apply(chunk->records));
-  if (may_have_dropped_keyspaces_) {
+  const bool has_caught_up = chunk->is_last && !has_changed;
+  if (has_caught_up && std::exchange(refuses_reads_, false)) {
+    tree_.SetFollowError(std::nullopt);
+  }
+  if (may_have_dropped_keyspaces_ && !refuses_reads_) {  // NoteDropped reads.
     FIRN_TRY(uses_.keyspaces.NoteDropped());
     may_have_dropped_keyspaces_ = false;
   }
-  return chunk->is_last && !has_changed;
+  if (has_caught_up) {
+    failing_since_.reset();
+  }
+  return has_caught_up;
 }
 
 Result<void> Follower::CheckMemory() const {

@@ -5,7 +5,7 @@
 // chunk of the log, then the tree, and only then applies the chunk, so that no write is visible
 // before a bulk load that preceded it. The memtables hold exactly the writes after the flushed
 // sequence, because an operand that was also in a table would be applied twice. While the writer is
-// idle, it sleeps instead of polling (I-E25). Thread-safe.
+// idle, it sleeps instead of polling (I-E25). While it cannot follow, reads fail. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -66,6 +66,8 @@ class Follower {
   // Returns whether the reader has caught up.
   Result<bool> RunRound() FIRN_REQUIRES(mutex_);
   Result<void> CheckMemory() const;
+  // Makes reads fail if the failure is final or has lasted. `start` is when the attempt began.
+  void NoteFailure(const Error& error, std::chrono::nanoseconds start) FIRN_REQUIRES(mutex_);
 
   // Applies the records to the active memtable and publishes them.
   Result<void> Apply(std::span<const TailRecord> records) FIRN_REQUIRES(mutex_);
@@ -109,6 +111,9 @@ class Follower {
   bool may_have_dropped_keyspaces_ FIRN_GUARDED_BY(mutex_) = false;
   // Set if a record was malformed. A part of it may be in the memtable, so nothing can follow.
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
+  // The start of the first failed attempt since the reader last caught up.
+  std::optional<std::chrono::nanoseconds> failing_since_ FIRN_GUARDED_BY(mutex_);
+  bool refuses_reads_ FIRN_GUARDED_BY(mutex_) = false;
   std::uint64_t served_requests_ FIRN_GUARDED_BY(mutex_) = 0;
   std::chrono::nanoseconds refreshed_at_ FIRN_GUARDED_BY(mutex_){0};
   std::chrono::nanoseconds tidied_at_ FIRN_GUARDED_BY(mutex_){0};

@@ -63,7 +63,7 @@ Result<Found> PointRead::FindIn(const Place& place, ReadContext& read_context) c
 
 Result<Found> PointRead::Find(ReadContext& read_context, ReadTrace& trace) const {
   trace.source = ReadTrace::kMemtable;
-  if (view_.unrecovered_writes != nullptr && view_.unrecovered_writes->Has(lookup_)) [[unlikely]] {
+  if (view_.unrecovered_writes != nullptr) [[unlikely]] {
     return view_.unrecovered_writes->error;
   }
   if (Found found = view_.active->Find(lookup_)) {

@@ -238,6 +238,13 @@ void Tree::Replace(std::shared_ptr<const Version> version, std::vector<FrozenMem
   });
 }
 
+void Tree::SetFollowError(const std::optional<Error>& error) {
+  view_->Change([&](View& view) {
+    view.unrecovered_writes =
+        error ? std::make_shared<UnrecoveredWrites>(UnrecoveredWrites{.error = *error}) : nullptr;
+  });
+}
+
 SequenceNumber Tree::ReadableSequence() const {
   const SequenceNumber latest = uses_.snapshots.latest();
   const EpochGuard guard;

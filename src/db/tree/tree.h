@@ -80,6 +80,8 @@ class Tree {
   // Publishes a View that is complete up to `sequence`, and cannot be read below it.
   void Replace(std::shared_ptr<const Version> version, std::vector<FrozenMemtable> frozen,
                std::shared_ptr<Memtable> active, SequenceNumber sequence);
+  // Reads of the Views from now on fail with `error`, until a call with nullopt.
+  void SetFollowError(const std::optional<Error>& error);
   // The sequence at which a read would start now.
   SequenceNumber ReadableSequence() const;
 

@@ -40,6 +40,9 @@ TEST(ArchiveReader, SeesAGrowingPrefixThroughFaultsBulkLoadsAndRestarts) {
       ASSERT_TRUE(followed || followed.error().code == ErrorCode::kUnavailable)
           << followed.error().Describe();
       writer.store->SetFaultRates({});
+      if (!followed && !reader.database().Get(key)) {  // It has failed for too long.
+        ASSERT_ARCHIVE_OK(reader.CatchUp());
+      }
       const auto found = std::find(states.begin() + static_cast<std::ptrdiff_t>(seen), states.end(),
                                    ContentOf(reader.database()).value());
       ASSERT_NE(found, states.end()) << step;
@@ -158,7 +161,7 @@ TEST(ArchiveReader, StopsAtAnotherHistory) {
     ASSERT_ARCHIVE_OK(clone.database.Put("clone", "2"));
     ASSERT_ARCHIVE_OK(clone.database.SyncArchive());
     EXPECT_EQ(reader.CatchUp().error().code, ErrorCode::kNotFound);
-    EXPECT_EQ(ContentOf(reader.database()).value(), (Content{{"first", "1"}}));
+    EXPECT_EQ(reader.database().Get("first").error().code, ErrorCode::kUnavailable);
   }
 }
 
