@@ -28,12 +28,16 @@ def test_keys_beyond_the_limits_are_left_out_only_on_request():
     assert 'left out key "kkkk' in done.stderr and done.stdout.startswith("1 keys are in")
 
 
-def test_warns_of_a_torn_log(tmp_path):
+def test_a_torn_or_missing_log_needs_a_flag(tmp_path):
     write({b"a": b"v", b"b": b"v" * 100_000})
     assert run("import", "leveldb", "db", "--to", "whole").stderr == ""
     os.truncate(max(tmp_path.glob("db/*.log")), 50_000)
-    assert "ends within a write" in run("import", "leveldb", "db", "--to", "torn").stderr
+    assert "ends within a write" in run("import", "leveldb", "db", "--to", "torn", exit_code=1).stderr
+    run("import", "leveldb", "db", "--to", "torn", "--incomplete-log")
     assert run("scan", "--data", "torn").stdout == "a\tv\n"
+    for log in tmp_path.glob("db/*.log"):
+        log.unlink()
+    assert "no write-ahead log" in run("import", "leveldb", "db", exit_code=1).stderr
 
 
 def test_names_a_custom_comparator_as_the_cause():

@@ -132,7 +132,7 @@ def refusal(source, *flags):
     return done.stderr
 
 
-def doubted(source, *flags, cause):
+def warned(source, *flags, cause):
     """The import stops with --strict, and otherwise warns."""
     assert cause in refusal(source, *flags, "--strict")
     imported(source, *flags, warning=cause)
@@ -203,12 +203,13 @@ def test_refuses_operands_of_an_applications_merge_operator(source, flushes, nam
 
 
 @pytest.mark.parametrize("name, merged", [("max", b"b"), ("StringAppendOperator", b"a,b")])
-def test_warns_of_an_operator_that_only_has_the_name_of_a_built_in_one(source, name, merged):
+def test_an_operator_with_the_name_of_a_built_in_one_needs_a_flag(source, name, merged):
     with RocksDB(source, "merge_operator=uint64add") as rocks:
         for operand in (b"a", b"b"):
             rocks.write("merge", b"k", operand)
     edit_options(source, "UInt64AddOperator", name)
-    doubted(source, cause="merge operands")
+    assert "--builtin-merge" in refusal(source)
+    imported(source, "--builtin-merge")
     assert scan(source) == {b"k": merged}
 
 
@@ -244,7 +245,7 @@ def test_each_column_family_keeps_its_lifetime(source):
         imported(source, *flags, warning="values never expire")
         assert lifetimes(source, written) == {"s": 10, "a": None, "c": 20}
     assert scan(source, "carts") == {b"c": b"v"}
-    doubted(source, "--ttl", "18000", cause="different lifetimes")
+    warned(source, "--ttl", "18000", cause="different lifetimes")
     assert lifetimes(source, written) == {"s": 5, "a": 5, "c": 5}
     imported(source, "--family-ttl", "carts=0", "--family-ttl", "default=108000", warning="108000")
     assert lifetimes(source, written) == {"s": 30, "a": None, "c": None}
@@ -270,7 +271,7 @@ def test_asks_for_a_lifetime_that_is_not_recorded(source):
     assert scan(source)[b"old"] == old
     for file in source.glob("OPTIONS-*"):
         file.unlink()
-    imported(source, warning="four bytes that look like a time")
+    assert "four bytes that look like a time" in refusal(source)
 
 
 def test_copies_plain_values_of_a_database_that_once_had_a_lifetime(source):
@@ -278,7 +279,8 @@ def test_copies_plain_values_of_a_database_that_once_had_a_lifetime(source):
         pass
     with RocksDB(source) as rocks:
         rocks.write("put", b"k", b"v")
-    doubted(source, cause="--no-ttl")
+    assert "--no-ttl" in refusal(source)
+    imported(source, "--no-ttl")
     assert scan(source) == {b"k": b"v"}
 
 
@@ -310,10 +312,11 @@ def test_wide_columns_need_a_choice(source, flushes):
     assert scan(source)[b"ann"] == b'{"photo":"/w=="}'
 
 
-def test_copies_the_default_columns_if_every_entity_has_one(source):
+def test_a_default_column_does_not_stand_for_its_entity(source):
     with RocksDB(source) as rocks:
         rocks.put_entity(b"bob", {b"": b"main", b"age": b"7"})
-    doubted(source, cause="--wide-columns default")
+    assert "--wide-columns default" in refusal(source)
+    imported(source, "--wide-columns", "default")
     assert scan(source) == {b"bob": b"main"}
 
 
@@ -328,7 +331,7 @@ def test_timestamps_are_dropped_only_on_request(source):
 
 @pytest.mark.parametrize("options", ["", "recycle_log_file_num=2;wal_recovery_mode=kPointInTimeRecovery"])
 @pytest.mark.parametrize("is_pending", [False, True])
-def test_warns_of_a_prepared_transaction(source, is_pending, options):
+def test_a_prepared_transaction_is_dropped_only_on_request(source, is_pending, options):
     large = b"v" * 100_000  # It spans blocks of the log.
     with TransactionDB(source, options) as rocks:
         rocks.check("transaction_rollback", rocks.prepare(b"undone", b"v"))
@@ -339,28 +342,30 @@ def test_warns_of_a_prepared_transaction(source, is_pending, options):
             rocks.check("transaction_rollback", pending)
         copy = shutil.copytree(source, source.parent / "crashed")
     if is_pending:
-        doubted(copy, cause='"pending" is prepared but not committed (1 in all)')
+        assert '"pending" is prepared but not committed (1 in all)' in refusal(copy)
     imported(copy, *["--drop-prepared"] * is_pending)
     assert scan(copy) == {b"done": large}
 
 
-def test_warns_of_a_torn_or_missing_log(source):
+def test_a_torn_or_missing_log_needs_a_flag(source):
     with RocksDB(source) as rocks:
         rocks.write("put", b"a", b"v")
         rocks.write("put", b"b", b"v" * 100_000)
     log = max(source.glob("*.log"))
     for size in (100_000, 65_536, 100):
         os.truncate(log, size)
-        imported(source, warning=f"{log.name} ends within a write")
+        assert f"{log.name} ends within a write" in refusal(source)
+        imported(source, "--incomplete-log")
         assert scan(source) == {b"a": b"v"}
     log.unlink()
-    doubted(source, cause="no write-ahead log")
+    assert "no write-ahead log" in refusal(source)
+    imported(source, "--incomplete-log")
 
 
 def test_warns_that_nothing_deletes_old_keys_any_more(source):
     with RocksDB(source, "compaction_style=kCompactionStyleFIFO"):
         pass
-    imported(source, warning="FIFO compaction")
+    warned(source, cause="FIFO compaction")
     edit_options(source, "compaction_filter=nullptr", "compaction_filter=Janitor")
     imported(source, warning='compaction filter "Janitor"')
 
@@ -381,11 +386,8 @@ def test_finds_logs_in_another_directory_and_prefers_those_of_a_copy(source):
     with RocksDB(source, f"wal_dir={logs}") as rocks:
         rocks.write("put", b"k", b"v")
     (source / "application.log").touch()
-    imported(source, warning=f"log in {logs}")
-    assert scan(source) == {b"k": b"v"}
+    assert f"{logs}, which may belong to another database" in refusal(source)
     (source / "LOCK").rename(source / "lock")  # As in a checkpoint.
-    doubted(source, cause="may belong to another database")
-    assert scan(source) == {b"k": b"v"}
     imported(source, "--wal-dir", source)
     assert scan(source) == {}
     imported(source, "--wal-dir", logs)
@@ -455,10 +457,10 @@ def test_warns_of_a_disk_without_room_and_leaves_nothing_on_it(source):
     with RocksDB(source) as rocks:
         rocks.write("put", b"k", os.urandom(3_000_000))
     script = """mkdir disk && mount -t tmpfs -o size=1m none disk || exit
-        "$0" import rocksdb rocks --to disk/new --library "$1"; ls disk"""
+        "$0" import rocksdb rocks --to disk/new --library "$1" --strict; ls disk"""
     done = subprocess.run(["unshare", "--mount", "sh", "-c", script, PROGRAM, LIBRARY], text=True,
                           cwd=source.parent, capture_output=True, check=True)
-    assert done.stdout == "" and "--no-space-check" in done.stderr
+    assert done.stdout == "" and "warning: the copy needs" in done.stderr and "--no-space-check" in done.stderr
 
 
 def test_replaces_what_an_interrupted_import_left_but_no_finished_one(source):

@@ -46,9 +46,7 @@ Result<std::uint64_t> Copy(LevelDBReader& old, const ImportFlags& flags, const s
                            const std::string& to) {
   FIRN_TRY(RequireTarget(to));
   FIRN_TRY_ASSIGN(const SourceLogs logs, InspectSourceLogs(from, from));
-  for (const std::string& warning : logs.warnings) {
-    FIRN_TRY(flags.strict.WarnOrStop(warning));
-  }
+  FIRN_TRY(flags.CheckComplete(logs));
   LevelDBSource source(old);
   ImportJob job(source, flags);
   FIRN_TRY(job.Check(from, to));
@@ -108,8 +106,9 @@ Copies all keys and values into a Firn database. Without --to, the new database 
 old one is kept as DIR.leveldb. Stop the application first. Afterwards, start it with
 LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.
 
-The import stops at a key or value beyond Firn's limits, and warns if the disk seems too small for a
-second copy. It cannot read a database that has a custom comparator.)");
+The import stops at a key or value beyond Firn's limits, and at a write-ahead log that is missing or
+torn. It warns if the disk seems too small for a second copy. It cannot read a database that has a
+custom comparator.)");
   const auto& from = command.Required("DIR", "LevelDB directory");
   const auto& to = command.Option("--to", "Directory for the new database");
   const ImportFlags& flags = ImportFlags::AddTo(command);

@@ -37,14 +37,15 @@ struct RocksDBFlags {
         .Bind("--wide-columns", wide_columns,
               "Store entities as JSON, or only their default column")
         .Check(OneOf({"json", "base64", "default"}));
-    command
-        .Bind("--wal-dir", choices.log_directory, "Directory of the write-ahead log [as recorded]")
+    command.Bind("--wal-dir", choices.log_directory, "Directory of the write-ahead log [DIR]")
         .Check(ExistingDirectory().Unlisted());
     command.Bind("--reorder", choices.reorders, "Copy keys that RocksDB sorts in reverse");
     command.Bind("--drop-timestamps", choices.drops_timestamps,
                  "Copy only the latest value of keys with timestamps");
     command.Bind("--drop-prepared", choices.drops_prepared,
                  "Leave out transactions that are prepared but not committed");
+    command.Bind("--builtin-merge", choices.merges_with_builtins,
+                 "A merge operator with a name such as max is RocksDB's own");
   }
 
   Result<RocksDBChoices> Read(const Command& command) const {

@@ -56,7 +56,17 @@ const ImportFlags& ImportFlags::AddTo(const Command& command) {
   auto& flags = command.New(ImportFlags{.command = command.name(), .strict = StrictFlag(command)});
   command.Bind("--skip-unfit", flags.skips_unfit, "Leave out and list keys beyond Firn's limits");
   command.Bind("--no-space-check", flags.ignores_space, "Do not warn if the disk seems too small");
+  command.Bind("--incomplete-log", flags.accepts_incomplete_log,
+               "Import even if a write-ahead log is missing or torn");
   return flags;
+}
+
+Result<void> ImportFlags::CheckComplete(const SourceLogs& logs) const {
+  if (logs.gap.empty() || accepts_incomplete_log) {
+    return {};
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               logs.gap + ". Import a complete copy, or add --incomplete-log to copy what is left"};
 }
 
 void ImportFlags::Warn(const std::string& text) const {
@@ -68,23 +78,18 @@ Result<void> ImportJob::Check(const std::string& from, const std::string& to) {
     const ProgressTicker ticker(stderr, false, "checking");
     FIRN_TRY(CheckFamily(family));
   }
-  const bool stops =
-      std::ranges::any_of(losses_, [](const auto& it) { return !it.second.may_be_intended; });
   for (const auto& [cause, loss] : losses_) {
-    const std::string text =
-        loss.first_place + ": " + std::string(cause) +
-        (loss.is_unfit ? "; --skip-unfit leaves such keys out" : "") +
-        (loss.keys > 1 ? " (" + std::to_string(loss.keys) + " keys in all)" : "");
-    if (stops) {
-      flags_.Warn(text);
-    } else {
-      FIRN_TRY(flags_.strict.WarnOrStop(text));
-    }
+    flags_.Warn(loss.first_place + ": " + std::string(cause) +
+                (loss.is_unfit ? "; --skip-unfit leaves such keys out" : "") +
+                (loss.keys > 1 ? " (" + std::to_string(loss.keys) + " keys in all)" : ""));
   }
-  if (stops) {
+  if (!losses_.empty()) {
     return Error{ErrorCode::kInvalidArgument, "a copy would lose data, so nothing was written"};
   }
-  return flags_.ignores_space ? Result<void>() : CheckSpace(from, to);
+  if (!flags_.ignores_space) {
+    WarnIfShortOfSpace(from, to);
+  }
+  return {};
 }
 
 Result<void> ImportJob::CheckFamily(std::size_t family) {
@@ -96,7 +101,6 @@ Result<void> ImportJob::CheckFamily(std::size_t family) {
   }
   const auto count = [&](std::string_view cause, const SourceEntry& entry, bool is_unfit) {
     Loss& loss = losses_[cause];
-    loss.may_be_intended &= entry.may_be_intended && !is_unfit;
     if (loss.keys++ == 0) {
       loss.first_place = PlaceOf(family, entry.key);
       loss.is_unfit = is_unfit;
@@ -116,7 +120,7 @@ Result<void> ImportJob::CheckFamily(std::size_t family) {
 }
 
 // The files show how well the data compresses, but may also hold many deleted values.
-Result<void> ImportJob::CheckSpace(const std::string& from, const std::string& to) const {
+void ImportJob::WarnIfShortOfSpace(const std::string& from, const std::string& to) const {
   std::filesystem::path place = ResolvePath(to);
   for (std::error_code error;
        !std::filesystem::exists(place, error) && place.has_relative_path();) {
@@ -125,13 +129,12 @@ Result<void> ImportJob::CheckSpace(const std::string& from, const std::string& t
   const std::uint64_t needed = std::min(bytes_, BytesOfDataFiles(from));
   const std::uint64_t free = PosixFileSystem()->FreeBytes(place.string()).value_or(needed);
   if (free >= needed) {
-    return {};
+    return;
   }
-  return flags_.strict.WarnOrStop(
-      "the copy needs about " + text::RoundedSize(needed) + ", and " + place.string() + " has " +
-      text::RoundedSize(free) +
-      " free: choose another disk with --to, or add --no-space-check if the data "
-      "compresses better than in its source");
+  flags_.Warn("warning: the copy needs about " + text::RoundedSize(needed) + ", and " +
+              place.string() + " has " + text::RoundedSize(free) +
+              " free: choose another disk with --to, or add --no-space-check if the data "
+              "compresses better than in its source");
 }
 
 Result<void> ImportJob::Fill(Database& database) {

@@ -14,6 +14,7 @@
 #include "cli/common/command_line.h"
 #include "cli/common/strict_flag.h"
 #include "cli/import/import_source.h"
+#include "cli/import/source_logs.h"
 #include "firn/database.h"
 
 namespace firn::cli {
@@ -24,11 +25,14 @@ struct ImportFlags {
   static const ImportFlags& AddTo(const Command& command);
   // Writes a line to standard error.
   void Warn(const std::string& text) const;
+  // Fails if a log is torn or missing, unless the user has accepted that.
+  Result<void> CheckComplete(const SourceLogs& logs) const;
 
   std::string command;
   StrictFlag strict;
   bool skips_unfit = false;
   bool ignores_space = false;
+  bool accepts_incomplete_log = false;
 };
 
 class ImportJob {
@@ -50,12 +54,11 @@ class ImportJob {
   struct Loss {
     std::string first_place;
     std::uint64_t keys = 0;
-    bool is_unfit = false;        // Beyond the limits of Firn.
-    bool may_be_intended = true;  // For all of those keys.
+    bool is_unfit = false;  // Beyond the limits of Firn.
   };
 
   Result<void> CheckFamily(std::size_t family);
-  Result<void> CheckSpace(const std::string& from, const std::string& to) const;
+  void WarnIfShortOfSpace(const std::string& from, const std::string& to) const;
   Result<void> CopyFamily(std::size_t family, Database& target);
   std::string PlaceOf(std::size_t family, std::string_view key) const;
 

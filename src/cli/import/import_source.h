@@ -24,7 +24,6 @@ struct SourceEntry {
   // What a copy would lose, and the flag that accepts it. Empty if nothing is lost. Unlike the
   // other views, it is valid as long as the source.
   std::string_view loss{};
-  bool may_be_intended = false;  // The loss is only a doubt (StrictFlag).
 };
 
 struct SourceFamily {

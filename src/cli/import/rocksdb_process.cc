@@ -59,7 +59,6 @@ void AppendSourceEntry(std::string& message, const SourceEntry& entry) {
   PutString(message, entry.value);
   PutVarint(message, static_cast<std::uint64_t>(expires.time_since_epoch().count()));
   PutString(message, entry.loss);
-  PutVarint(message, entry.may_be_intended ? 1 : 0);
 }
 
 SourceEntry DecodeSourceEntry(Decoder& message) {
@@ -68,7 +67,6 @@ SourceEntry DecodeSourceEntry(Decoder& message) {
     entry.expires = std::chrono::sys_seconds(std::chrono::seconds(expires));
   }
   entry.loss = message.String();
-  entry.may_be_intended = message.Varint() != 0;
   return entry;
 }
 
@@ -90,7 +88,7 @@ class RocksDBChild {
   Result<void> Serve(const RocksDBProcess::Arguments& arguments, const ImportFlags& flags) {
     FIRN_TRY_ASSIGN(RocksDBLibrary api, RocksDBLibrary::Load(arguments.library));
     Send(BeginMessage(SourceMessage::kLibrary) + api.name);
-    RocksDBReader reader(std::move(api), flags.strict);
+    RocksDBReader reader(std::move(api), arguments.choices.merges_with_builtins);
     FIRN_TRY(reader.Open(arguments.directory, arguments.choices.log_directory));
     RocksDBSource source(reader, arguments.choices, flags);
     FIRN_TRY(source.Prepare());

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/text/ascii.h"
+#include "cli/common/paths.h"
 #include "cli/import/import_source.h"
 #include "cli/import/source_logs.h"
 #include "env/posix_file_system.h"
@@ -81,7 +82,8 @@ Result<void> RocksDBReader::Open(const std::string& directory, const std::string
   directory_ = directory;
   FIRN_TRY(Lock());
   FIRN_TRY_ASSIGN(options_, RocksDBOptionsFile::Read(directory));
-  FIRN_TRY_ASSIGN(log_directory_, log_directory.empty() ? FindLogDirectory() : log_directory);
+  FIRN_TRY(log_directory.empty() ? CheckLogDirectory() : Result<void>());
+  log_directory_ = log_directory.empty() ? directory : log_directory;
   env_ = {api_.create_default_env(), api_.env_destroy};
   const Object defaults(api_.options_create(), api_.options_destroy);
   const SavedRocksDBOptions saved(api_, directory, env_.get());
@@ -92,49 +94,30 @@ Result<void> RocksDBReader::Open(const std::string& directory, const std::string
   family_options.reserve(names_.size());
   for (const std::string& name : names_) {
     void* const options = saved.OfFamily(name, defaults.get());
-    FIRN_TRY(CheckMergeOperator(name, options));
+    // Without an operator, reading fails only if the family has operands.
+    if (const std::string_view merge = options_.OfFamily(name, "merge_operator");
+        IsAmbiguousMergeOperator(merge) && !merges_with_builtins_) {
+      api_.options_set_merge_operator(options, nullptr);
+      unconfirmed_operator_ = merge;
+    }
     family_options.push_back(options);
   }
   return OpenFamilies(saved.OfDatabase(defaults.get()), family_options);
 }
 
-// Without an operator, reading fails only if the family has operands.
-Result<void> RocksDBReader::CheckMergeOperator(const std::string& family, void* options) const {
-  const std::string_view name = options_.OfFamily(family, "merge_operator");
-  if (!IsAmbiguousMergeOperator(name)) {
-    return {};
-  }
-  if (strict_.is_set()) {
-    api_.options_set_merge_operator(options, nullptr);
-    return {};
-  }
-  return strict_.WarnOrStop(FamilyLabel(family) +
-                            ": merge operands are applied with RocksDB's own operator " +
-                            QuoteSourceText(name) +
-                            " and its default settings. If your application's differs, run a full "
-                            "compaction there first; --strict stops at any operand");
-}
-
-// The options of a copy or a checkpoint still name the directory of the original's logs.
-Result<std::string> RocksDBReader::FindLogDirectory() const {
+// The options of a copy or a checkpoint still name the directory of the original's logs, and
+// nothing shows whether this database is the original.
+Result<void> RocksDBReader::CheckLogDirectory() const {
   FIRN_TRY_ASSIGN(const std::vector<std::string> logs, ListSourceLogs(directory_));
   const std::string saved(options_.OfDatabase("wal_dir"));
-  if (!logs.empty() || saved.empty()) {
-    return directory_;
+  if (!logs.empty() || saved.empty() || ResolvePath(saved) == ResolvePath(directory_)) {
+    return {};
   }
-  const auto describe = [&](const char* fault) {
-    return directory_ + " has no write-ahead log, and its options name " + saved + ", which " +
-           fault +
-           ": name the directory of its logs with --wal-dir, or for a checkpoint add --wal-dir " +
-           directory_;
-  };
-  if (!ListSourceLogs(saved)) {
-    return Error{ErrorCode::kInvalidArgument, describe("cannot be read")};
-  }
-  if (!lock_.valid()) {
-    FIRN_TRY(strict_.WarnOrStop(describe("may belong to another database")));
-  }
-  return saved;
+  return Error{ErrorCode::kInvalidArgument,
+               directory_ + " has no write-ahead log, and its options name " + saved +
+                   ", which may belong to another database: name the directory of its logs with "
+                   "--wal-dir, or for a checkpoint add --wal-dir " +
+                   directory_};
 }
 
 // A read-only open takes no lock. A shared one excludes RocksDB's, and needs no write permission.
@@ -237,6 +220,16 @@ std::string RocksDBReader::ComparatorAdvice() const {
                "There, write them to a database with the default comparator, and import that";
 }
 
+std::string RocksDBReader::MergeAdvice() const {
+  const std::string advice =
+      "Applying these merge operands needs code of your application. Run a full compaction there, "
+      "and import again";
+  return unconfirmed_operator_.empty() ? advice
+                                       : advice + ". If " + QuoteSourceText(unconfirmed_operator_) +
+                                             " is RocksDB's own operator with its default "
+                                             "settings, add --builtin-merge instead";
+}
+
 Result<void> RocksDBReader::Check(char* error, const std::string& where) const {
   if (error == nullptr) {
     return {};
@@ -255,11 +248,7 @@ Result<void> RocksDBReader::Check(char* error, const std::string& where) const {
                  text + "This means that " + too_old + ": " + kNewerRocksDBAdvice};
   }
   if (mentions("merge_operator") || mentions("comparator")) {
-    const std::string advice =
-        mentions("comparator")
-            ? ComparatorAdvice()
-            : "Applying these merge operands needs code of your application. Run a full compaction "
-              "there, and import again";
+    const std::string advice = mentions("comparator") ? ComparatorAdvice() : MergeAdvice();
     return Error{
         ErrorCode::kUnsupported,
         text + advice +

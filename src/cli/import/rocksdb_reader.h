@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/strict_flag.h"
 #include "cli/import/rocksdb_columns.h"
 #include "cli/import/rocksdb_library.h"
 #include "cli/import/rocksdb_options_file.h"
@@ -27,8 +26,9 @@ class RocksDBReader {
   using Visitor =
       std::function<Result<void>(std::string_view key, std::span<const RocksDBColumn> columns)>;
 
-  RocksDBReader(RocksDBLibrary library, const StrictFlag& strict)
-      : strict_(strict), api_(std::move(library)), columns_(api_) {}
+  // `merges_with_builtins` confirms that an ambiguous name of a merge operator means RocksDB's own.
+  RocksDBReader(RocksDBLibrary library, bool merges_with_builtins)
+      : merges_with_builtins_(merges_with_builtins), api_(std::move(library)), columns_(api_) {}
 
   // Call once. Returns kBusy if a program has the database open for writing. Unless it is empty,
   // `log_directory` overrides the option wal_dir.
@@ -49,21 +49,22 @@ class RocksDBReader {
   using Object = std::unique_ptr<void, void (*)(void*)>;
 
   Result<void> Lock();
-  Result<std::string> FindLogDirectory() const;
-  Result<void> CheckMergeOperator(const std::string& family, void* options) const;
+  Result<void> CheckLogDirectory() const;
   Result<void> ListFamilies(const void* options);
   Result<void> OpenFamilies(void* options, const std::vector<const void*>& family_options);
   // Frees RocksDB's message, and returns it with advice.
   Result<void> Check(char* error, const std::string& where) const;
   std::string ComparatorAdvice() const;
+  std::string MergeAdvice() const;
 
-  const StrictFlag& strict_;
+  const bool merges_with_builtins_;
   const RocksDBLibrary api_;
   const RocksDBColumns columns_;
   std::string directory_;
   std::string log_directory_;
   RocksDBOptionsFile options_;
-  std::string options_error_;  // Why the library cannot load the OPTIONS file, if it cannot.
+  std::string options_error_;         // Why the library cannot load the OPTIONS file, if it cannot.
+  std::string unconfirmed_operator_;  // The name of a merge operator that is not applied.
   posix::Descriptor lock_;
   std::vector<std::string> names_;
   Object env_{nullptr, nullptr};

@@ -45,27 +45,20 @@ Result<void> RocksDBSource::Prepare() {
 Result<void> RocksDBSource::CheckLogs() const {
   FIRN_TRY_ASSIGN(const SourceLogs logs,
                   InspectSourceLogs(reader_.directory(), reader_.log_directory()));
-  if (choices_.log_directory.empty() && reader_.log_directory() != reader_.directory()) {
-    flags_.Warn("reading the write-ahead log in " + reader_.log_directory() +
-                ", which the options name; if it belongs to another database, add --wal-dir");
-  }
-  for (const std::string& warning : logs.warnings) {
-    FIRN_TRY(flags_.strict.WarnOrStop(warning));
-  }
+  FIRN_TRY(flags_.CheckComplete(logs));
   if (choices_.drops_prepared) {
     return {};
   }
   if (logs.is_opaque && reader_.options().OfDatabase("allow_2pc") == "true") {
-    return flags_.strict.WarnOrStop(
+    return RefuseImport(
         "the write-ahead log is compressed or too new to tell whether it holds prepared "
         "transactions, which a copy leaves out: add --drop-prepared if none is pending");
   }
   if (!logs.is_opaque && !logs.prepared.empty()) {
-    return flags_.strict.WarnOrStop(
-        "the transaction " + QuoteSourceText(*logs.prepared.begin()) +
-        " is prepared but not committed (" + std::to_string(logs.prepared.size()) +
-        " in all), and a copy leaves out its writes: let the application commit "
-        "it or roll it back, or add --drop-prepared");
+    return RefuseImport("the transaction " + QuoteSourceText(*logs.prepared.begin()) +
+                        " is prepared but not committed (" + std::to_string(logs.prepared.size()) +
+                        " in all), and a copy leaves out its writes: let the application commit "
+                        "it or roll it back, or add --drop-prepared");
   }
   return {};
 }
@@ -78,14 +71,16 @@ Result<void> RocksDBSource::CheckOptions(const std::string& family) const {
                         "--drop-timestamps to copy the latest values without their timestamps");
   }
   if (options.OfFamily(family, "compaction_style") == "kCompactionStyleFIFO") {
-    flags_.Warn(FamilyLabel(family) +
-                " has FIFO compaction, which deletes its oldest keys; the copy keeps them");
+    FIRN_TRY(flags_.strict.WarnOrStop(
+        FamilyLabel(family) +
+        " has FIFO compaction, which deletes its oldest keys; the copy keeps them"));
   }
   for (const char* option : {"compaction_filter", "compaction_filter_factory"}) {
     if (const std::string_view filter = options.OfFamily(family, option);
         !filter.empty() && !filter.contains("TtlCompactionFilter")) {
-      flags_.Warn(FamilyLabel(family) + " has the compaction filter " + QuoteSourceText(filter) +
-                  "; the copy keeps what that has not yet removed");
+      FIRN_TRY(flags_.strict.WarnOrStop(FamilyLabel(family) + " has the compaction filter " +
+                                        QuoteSourceText(filter) +
+                                        "; the copy keeps what that has not yet removed"));
     }
   }
   return {};
@@ -146,16 +141,14 @@ Result<void> RocksDBSource::CheckUnrecordedTtl() const {
   if (!lifetimes_.empty() || choices_.ignores_ttl) {
     return {};
   }
-  const bool has_times = all_end_in_times_ && has_binary_end_;
   if (reader_.options().ever_had_ttl()) {
-    const std::string text = reader_.directory() + kUnrecordedLifetime;
-    return has_times ? RefuseImport(text) : flags_.strict.WarnOrStop(text);
+    return RefuseImport(reader_.directory() + kUnrecordedLifetime);
   }
-  if (!has_times) {
+  if (!all_end_in_times_ || !has_binary_end_) {
     return {};
   }
-  return flags_.strict.WarnOrStop(
-      "every value ends in four bytes that look like a time, which a copy keeps: add --ttl SECONDS "
+  return RefuseImport(
+      "every value ends in four bytes that look like a time: add --ttl SECONDS "
       "if DBWithTTL wrote the database, and otherwise --no-ttl");
 }
 
@@ -210,15 +203,14 @@ void RocksDBSource::TranslateValue(std::size_t family, SourceEntry& entry) {
 // DBWithTTL appends no time to an entity, and never expires it.
 void RocksDBSource::TranslateEntity(std::span<const RocksDBColumn> columns, SourceEntry& entry) {
   using enum RocksDBChoices::WideColumns;
-  const bool has_default = !columns.empty() && columns.front().name.size == 0;
   if (choices_.wide_columns == kUnchosen) {
     entry.loss =
-        "a wide-column entity has several values, and Firn keeps one, that of the default column; "
-        "'--wide-columns json' stores the columns as a JSON object, and '--wide-columns default' "
-        "drops the named ones";
-    entry.may_be_intended = has_default;  // Otherwise nothing of the entity would be left.
+        "a wide-column entity has several values, and Firn keeps one; '--wide-columns json' stores "
+        "the columns as a JSON object, and '--wide-columns default' drops the named ones";
+    return;
   }
-  if (choices_.wide_columns == kUnchosen || choices_.wide_columns == kDefault) {
+  if (choices_.wide_columns == kDefault) {
+    const bool has_default = !columns.empty() && columns.front().name.size == 0;
     entry.value = has_default ? columns.front().value.view() : "";
     return;
   }

@@ -29,6 +29,7 @@ struct RocksDBChoices {
   bool reorders = false;
   bool drops_timestamps = false;
   bool drops_prepared = false;
+  bool merges_with_builtins = false;
 };
 
 class RocksDBSource final : public ImportSource {
@@ -37,9 +38,9 @@ class RocksDBSource final : public ImportSource {
   RocksDBSource(RocksDBReader& reader, RocksDBChoices choices, const ImportFlags& flags)
       : reader_(reader), choices_(std::move(choices)), flags_(flags) {}
 
-  // Call first. Reports losses that concern more than single keys.
+  // Call first. Refuses losses that concern more than single keys.
   Result<void> Prepare();
-  // Call after all families have been read. Reports values that may be those of DBWithTTL.
+  // Call after all families have been read. Refuses values that may be those of DBWithTTL.
   Result<void> CheckUnrecordedTtl() const;
 
   std::vector<SourceFamily> Families() const override;

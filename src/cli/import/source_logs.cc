@@ -122,18 +122,18 @@ Result<SourceLogs> InspectSourceLogs(const std::string& database,
   // A checkpoint has no lock, and may have no log.
   if (std::error_code error;
       names.empty() && std::filesystem::exists(JoinPath(database, "LOCK"), error)) {
-    logs.warnings.push_back(log_directory +
-                            " has no write-ahead log: if the *.log files were deleted or not "
-                            "copied, the source lacks its latest writes");
+    logs.gap = log_directory +
+               " has no write-ahead log: if the *.log files were deleted or not "
+               "copied, the source lacks its latest writes";
   }
   for (const std::string& name : names) {
     const std::string path = JoinPath(log_directory, name);
     FIRN_TRY_ASSIGN(const std::string log, ReadWholeFile(*PosixFileSystem(), path));
     const auto number = static_cast<std::uint32_t>(std::strtoull(name.c_str(), nullptr, 10));
     if (!SourceLogParser(number, logs).Parse(log)) {
-      logs.warnings.push_back(path +
-                              " ends within a write, which its engine discards too: that is normal "
-                              "after a crash, but otherwise the file is truncated");
+      logs.gap = path +
+                 " ends within a write, which its engine discards too: that is normal "
+                 "after a crash, but otherwise the file is truncated";
     }
   }
   return logs;

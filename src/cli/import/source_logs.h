@@ -13,9 +13,9 @@
 namespace firn::cli {
 
 struct SourceLogs {
-  std::vector<std::string> warnings;  // About logs that are torn or missing.
-  std::set<std::string> prepared;     // Transactions that are neither committed nor rolled back.
-  bool is_opaque = false;             // A log is compressed or too new, so `prepared` may be wrong.
+  std::string gap;                 // Names a log that is torn or missing. Empty if there is none.
+  std::set<std::string> prepared;  // Transactions that are neither committed nor rolled back.
+  bool is_opaque = false;          // A log is compressed or too new, so `prepared` may be wrong.
 };
 
 // The names of the logs, oldest first.
