@@ -109,12 +109,12 @@ def test_a_dump_copies_a_directory_whole(user):
     user.check_database("back")
 
 
-@follows(COPY_FIRN := "firn dump --endpoints old:7101 | firn load - --endpoints new:7101",
+@follows(COPY_FIRN := "firn dump --no-etcd --endpoints old:7101 | firn load - --endpoints new:7101",
          COPY_ETCD := "firn dump --etcd | firn load - --etcd --endpoints other:7101")
 def test_dumps_copy_a_cluster_whole(user):
     user.serve_sample()
     user.serve("empty", host=2)
-    assert "etcd's API has keys" in user.run(COPY_FIRN)
+    user.run(COPY_FIRN)
     user.run(COPY_ETCD)
     user.check_cluster(flags="--endpoints new:7101")
 

@@ -29,7 +29,7 @@ def test_an_expired_row_loads_as_a_permanent_one(user):
 def test_a_whole_dump_keeps_the_permanent_keys_of_a_keyspace_with_a_lifetime(user):
     user.copy("database", "db")
     user.copy("database", "copy")
-    copy = "firn dump --data db --keyspace sessions | firn load - --data copy --keyspace sessions"
+    copy = "firn dump --data db --keyspace sessions | sed 1d | firn load - --data copy --keyspace sessions"
     user.fail(f"{copy} --strict")
     assert "gives its lifetime to 1 row" in user.run(copy)
     user.check_database("copy", put("admin", "permanent", Lifetime(6 * DAY), "sessions"))
@@ -86,7 +86,7 @@ def test_a_range_omits_only_the_keys_that_a_cluster_reserves(user):
 def test_two_dumps_copy_both_apis_even_if_one_is_empty(user):
     user.serve_sample()
     user.serve("empty", host=2)
-    user.fail("firn dump --strict")
+    user.fail("firn dump")
     user.run("firn del --etcd --prefix /")
     user.fail("firn dump --etcd | firn load - --etcd --node new:7101")
     user.run("firn dump --etcd --mark-empty | firn load - --etcd --node new:7101;"

@@ -52,23 +52,19 @@ def test_a_refused_table_writes_nothing():
         "other,n\n,1\ntext,\n")
 
 
-def test_a_dump_of_the_whole_cluster_warns_of_etcds_keys(cluster):
+def test_a_dump_does_not_pass_over_etcds_keys(cluster):
     run("put", "greeting", "hello", *cluster)
     whole = run("dump", *cluster)
     assert whole.stderr == ""
     run("put", "--etcd", "/app/password", "secret", *cluster)
     for words in (("all.jsonl",), ("--json",), ("--prefix", ""), ("--prefix", "/app/")):
-        done = run("dump", "--strict", *words, *cluster, exit_code=2)
+        done = run("dump", *words, *cluster, exit_code=2)
         assert "--etcd" in done.stderr and "--no-etcd" in done.stderr and done.stdout == ""
     assert os.listdir() == []
-    for words in ((), ("--json",)):
-        done = run("dump", *words, *cluster)
-        assert done.stdout == whole.stdout and "warning" in done.stderr and "--no-etcd" in done.stderr
     for words in (("--no-etcd", "--strict"), ("--prefix", "g"), ("--prefix", "g", "--strict")):
         done = run("dump", *words, *cluster)
         assert (done.stdout, done.stderr) == (whole.stdout, "")
     patient = (*cluster, "--timeout", "60")  # Otherwise the hint waits only briefly.
-    assert "pass --etcd" in run("dump", "--prefix", "/app/", *patient).stderr
     done = run("dump", "--etcd", "--strict", *patient)
     assert "/app/password" in done.stdout and "omit --etcd in a second dump" in done.stderr
 
@@ -79,5 +75,19 @@ def test_etcds_keys_count_also_on_a_node_that_does_not_serve_them():
         node.stop()
         node.serve({"tick": "10ms"})
         node.await_ready()
-        done = run("dump", "--endpoints", node.addresses["client"])
+        done = run("dump", "--endpoints", node.addresses["client"], exit_code=2)
     assert "--no-etcd" in done.stderr
+
+
+def test_a_dump_of_one_keyspace_keeps_its_options(cluster):
+    options = '"compression":"zstd","expire_after_ms":3600000}\n'
+    whole = '{"keyspace":"s",' + options + '{"keyspace":"s","key":"permanent","value":"v"}\n'
+    for store in (("--data", "db"), cluster):
+        run("load", "-", *store, given=whole)
+        dump = run("dump", "--keyspace", "s", *store).stdout
+        assert dump == "{" + options + '{"key":"permanent","value":"v"}\n'
+        run("load", "-", "--strict", "--keyspace", "t", *store, given=dump)
+        assert run("dump", "--keyspace", "t", *store).stdout == dump
+        assert "default lifetime" in run("load", "-", *store, given=dump, exit_code=2).stderr
+        run("load", "-", "--no-expiry", *store, given=dump)
+        assert run("dump", "--keyspace", "s", "--values", *store).stdout == "v\n"

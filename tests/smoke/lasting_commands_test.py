@@ -37,7 +37,7 @@ def test_a_password_renews_the_token():
         watches = [stack.enter_context(Watch(*api, *url)) for api in APIS]
         commands = [stack.enter_context(subprocess.Popen(
             [PROGRAM, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=clean_environment()))
-            for words in (["dump", *url], ["scan", *url], ["scan", "--etcd", *url], ["etcd", "export", "-", *user])]
+            for words in (["dump", "--no-etcd", *url], ["scan", *url], ["scan", "--etcd", *url], ["etcd", "export", "-", *user])]
         for command in commands:
             assert command.stdout.read(1)  # It now waits for room in the pipe.
         later = run("etcd", "token", *user).stdout.strip()
@@ -109,7 +109,8 @@ async def run_on_slow_links(node, first_revision):
     async with slow_link(node.addresses["client"]) as own, slow_link(node.address) as etcd:
         own, etcd = ["--endpoints", own], ["--etcd-endpoint", etcd]
         watch = ["watch", "--prefix=large", "--limit=1", "--from-revision"]
-        reads = [["get", "large", *own], ["scan", "--prefix=large", *own], ["dump", "--prefix=large", *own],
+        reads = [["get", "large", *own], ["scan", "--prefix=large", *own],
+                 ["dump", "--no-etcd", "--prefix=large", *own],
                  [*watch, first_revision, *own, "--timeout=1"], ["scan", *etcd], [*watch, 2, *etcd]]
         asyncio.get_running_loop().set_default_executor(concurrent.futures.ThreadPoolExecutor(16))
         *outputs, _, _, _, _ = await asyncio.gather(

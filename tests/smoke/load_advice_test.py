@@ -243,7 +243,7 @@ def test_hints_about_what_a_cluster_cannot_hold():
         said = run(*load, "--etcd", given=NAMED, exit_code=2).stderr
         dumped = run(*follow("--keyspace <s>", said, ["dump", "--data", "db"])).stdout
         run(*follow("--key-prefix <s/>", said, [*load, "--etcd"]), given=dumped)
-        said = run("dump", *cluster).stderr
+        said = run("dump", *cluster, exit_code=2).stderr
         assert stored(*follow("--etcd", said, cluster)) == {"s/b": "y"}
         assert stored(*follow("--no-etcd", said, cluster)) == {"p": "x"}
 

@@ -14,8 +14,8 @@ namespace firn::cli {
 namespace {
 
 constexpr const char* kHiddenKeyspaces =
-    "the dump leaves out any keyspace that this user may not read: dump as a user with the root "
-    "role, or add --keyspace or --no-keyspaces";
+    "the cluster has keyspaces that this user may not read: dump as a user with the root role, or "
+    "add --keyspace or --no-keyspaces";
 
 transfer::Record DumpRecordOf(std::string_view keyspace, const StoreEntry& entry) {
   return {.keyspace = keyspace,
@@ -57,7 +57,7 @@ Outcome DumpSnapshot(const ClusterDump& dump, client::SnapshotReader& snapshot,
     bool has_hidden = false;
     FIRN_TRY_ASSIGN(const std::vector<v1::KeyspaceInfo> keyspaces,
                     ListAllKeyspaces(snapshot, &has_hidden));
-    if (has_hidden && !dump.strict.WarnOrStop(kHiddenKeyspaces, dump.context.streams.err)) {
+    if (has_hidden) {
       return InvalidRequest(kHiddenKeyspaces);
     }
     for (const v1::KeyspaceInfo& keyspace : keyspaces) {

@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/strict_flag.h"
 #include "cli/store/client_command.h"
 #include "cli/store/store.h"
 #include "cli/transfer/record.h"
@@ -15,14 +14,13 @@ namespace firn::cli {
 
 struct ClusterDump {
   const ClientContext& context;
-  const StrictFlag& strict;
   Store& store;  // Has selected `keyspace`.
   KeySpan keys;
   std::optional<std::string> keyspace;  // As in transfer::DumpScope.
   bool drops_leases;
 };
 
-// Fails if the user may read only a part of a keyspace, and warns if others may be hidden.
+// Fails if the user's roles hide a keyspace of the dump, or a part of one.
 Outcome DumpCluster(const ClusterDump& dump, transfer::RecordSink& sink);
 
 }  // namespace firn::cli

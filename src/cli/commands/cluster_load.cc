@@ -153,6 +153,9 @@ Outcome ClusterLoad::Run(const ResumePoint& first, const Progress& progress) {
     FIRN_TRY(CheckRows(rows));
   }
   if (const std::string& selected = staged_.keyspaces().front().name; !selected.empty()) {
+    if (staged_.keyspaces().front().options) {
+      FIRN_TRY(CreateKeyspaces(0, 1));
+    }
     FIRN_TRY(store_.CreateKeyspace(selected, {}));
   }
   constexpr std::size_t kKeyspacesAtOnce = 128;

@@ -16,7 +16,6 @@
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
 #include "cli/common/strict_flag.h"
-#include "cli/store/directory_opener.h"
 #include "cli/store/plaintext_output.h"
 #include "cli/store/store_command.h"
 #include "cli/store/stores.h"
@@ -32,7 +31,7 @@ constexpr const char* kDumpHelp = R"(Examples:
   firn dump --data db | zstd > db.jsonl.zst
   firn dump users.csv --prefix user: --table
   firn dump --prefix event: --values
-  firn dump --endpoints old:7101 | firn load - --endpoints new:7101
+  firn dump --no-etcd --endpoints old:7101 | firn load - --endpoints new:7101
   firn dump --etcd | firn load - --etcd --endpoints other:7101
 
 Reads one snapshot, also while another process writes the directory. JSON Lines keeps every byte,
@@ -41,10 +40,10 @@ restore. --table and --values write the values without their keys. In CSV and TS
 guards each cell that a spreadsheet would run or convert. FILE appears only once it is complete and
 synced.
 
-A dump with --keyspace has neither the name nor the options of that keyspace. To load a dump into
-etcd's API, add --no-expiry, and either --keyspace or --no-keyspaces. A dump cannot read values that
-need your own merge operator. A dump of a cluster fails if your roles can read only a part of a
-keyspace, and warns if they hide whole keyspaces.
+A dump with --keyspace has the options of that keyspace, but not its name. To load a dump into etcd's
+API, add --no-expiry, and either --keyspace or --no-keyspaces. A dump cannot read values that need
+your own merge operator. A dump of a cluster fails if your roles hide a keyspace or a part of one.
+It also fails if etcd's API has keys, until --etcd or --no-etcd chooses an API.
 
 A table has at most 16,384 columns, and needs a temporary file of about its size. --fields,
 --key-column and --value-column imply --table. In a pipe, check the exit code of the dump, because a
@@ -63,7 +62,7 @@ struct DumpFlags {
         .Excludes({"--start", "--end"});
     command.Bind("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
         .Excludes({"--keyspace"});
-    command.Bind("--no-etcd", omits_etcd, "Dump firn.v1 without a warning about etcd's keys")
+    command.Bind("--no-etcd", omits_etcd, "Dump firn.v1 even if etcd's API has keys")
         .Excludes({"--etcd", "--etcd-endpoint"});
     command.Bind("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
     DeclareLayouts(command);
@@ -200,9 +199,8 @@ class ObservedSink final : public transfer::RecordSink {
 
 class DumpJob {
  public:
-  DumpJob(const StoreCommand& command, const DumpFlags& flags, const StrictFlag& strict,
-          const ClientContext& context)
-      : command_(command), flags_(flags), strict_(strict), context_(context) {}
+  DumpJob(const StoreCommand& command, const DumpFlags& flags, const ClientContext& context)
+      : command_(command), flags_(flags), context_(context) {}
 
   int Run() {
     const int exit_code = context_.Report(Dump());
@@ -220,9 +218,7 @@ class DumpJob {
     FIRN_TRY_ASSIGN(const transfer::DumpOptions options, flags_.ReadDumpOptions());
     FIRN_TRY_ASSIGN(const KeySpan keys, flags_.ReadSpan(context_));
     if (command_.kind() == StoreKind::kDirectory) {
-      StoreFlags& source = command_.store_flags();
-      source.opener = &source.opener->With(strict_);
-      KeepNewFilesAsPrivateAs(source.directory);
+      KeepNewFilesAsPrivateAs(command_.store_flags().directory);
     } else {
       KeepNewFilesPrivate();
     }
@@ -238,7 +234,6 @@ class DumpJob {
     return Write(*store, keys, options);
   }
 
-  // Only a dump of the whole cluster claims to hold every key, so a range gets just a hint.
   // With --etcd, the user has chosen an API, and there is no doubt.
   Outcome CheckOtherApi(Store& store, const KeySpan& keys) const {
     if (store.kind() == StoreKind::kDirectory || flags_.omits_etcd || has_keyspace()) {
@@ -247,22 +242,20 @@ class DumpJob {
     // If the cluster is down, only this request waits for it.
     FIRN_TRY(store.Scan({.keys = keys, .limit = 1, .keys_only = true},
                         [](const StoreEntry&) { return false; }));
-    const bool is_range = !keys.start.empty() || !keys.end.empty();
-    if (store.kind() == StoreKind::kEtcd || (is_range && !strict_.is_set())) {
+    if (store.kind() == StoreKind::kEtcd) {
       command_.PointToOtherApi(context_, keys, " in a second dump, if you need both APIs");
       return kOk;
     }
     const Reply<bool> has_keys = HasEtcdKeys(context_, keys);
     if (!has_keys) {
-      FIRN_TRY(
-          strict_.WarnOrStop("cannot tell whether etcd's API has keys, which only --etcd dumps: " +
-                                 has_keys.error().context + "; --no-etcd skips this check",
-                             context_.streams.err));
-    } else if (*has_keys) {
-      FIRN_TRY(strict_.WarnOrStop(
+      return transfer::BadInput(
+          "cannot tell whether etcd's API has keys, which only --etcd dumps: " +
+          has_keys.error().context + "; --no-etcd skips this check");
+    }
+    if (*has_keys) {
+      return transfer::BadInput(
           "etcd's API has keys, which a dump of firn.v1 leaves out: dump them with --etcd, "
-          "and those of firn.v1 with --no-etcd",
-          context_.streams.err));
+          "and those of firn.v1 with --no-etcd");
     }
     return kOk;
   }
@@ -322,9 +315,12 @@ class DumpJob {
   }
 
   Outcome ReadKeys(Store& store, const KeySpan& keys, transfer::RecordSink& sink) const {
+    if (has_keyspace()) {
+      FIRN_TRY_ASSIGN(const KeyspaceOptions options, store.SelectedKeyspaceOptions());
+      FIRN_TRY(sink.AddKeyspace("", options));
+    }
     if (store.kind() != StoreKind::kDirectory) {
       return DumpCluster({.context = context_,
-                          .strict = strict_,
                           .store = store,
                           .keys = keys,
                           .keyspace = ScopeOf(keys).keyspace,
@@ -350,7 +346,6 @@ class DumpJob {
 
   const StoreCommand& command_;
   const DumpFlags& flags_;
-  const StrictFlag& strict_;
   const ClientContext& context_;
   std::optional<CommandOutput> output_;
 };
@@ -368,9 +363,9 @@ void AddDumpCommand(const ClientRoot& root) {
   flags.Declare(command);
   command.ExcludeDataFor("--no-etcd");
   command.OverrideUrlKeyspaceWith("--no-keyspaces");
-  const StrictFlag strict(command);
-  command.Run([command, &flags, strict](const ClientContext& context) -> Outcome {
-    return DumpJob(command, flags, strict, context).Run();
+  const StrictFlag strict(command);  // A dump has no warning at which to stop.
+  command.Run([command, &flags](const ClientContext& context) -> Outcome {
+    return DumpJob(command, flags, context).Run();
   });
 }
 

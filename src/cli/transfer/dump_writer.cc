@@ -27,19 +27,23 @@ DumpWriter::DumpWriter(const DumpOptions& options, Output output)
 
 Result<void> DumpWriter::AddKeyspace(std::string_view name, const KeyspaceOptions& options) {
   if (options_.format != FileFormat::kJsonLines) {
-    return UnfitKeyspace(name, "CSV and TSV");
+    return CheckUnnamed(name, "CSV and TSV");
   }
-  buffer_ += '{';
-  AppendBytesField(buffer_, "keyspace", name);
+  std::string fields;
+  if (!name.empty()) {
+    AppendBytesField(fields, "keyspace", name);
+  }
   if (options.compression) {
-    AppendBytesField(buffer_, "compression",
+    AppendBytesField(fields, "compression",
                      kCompressionNames.at(static_cast<std::size_t>(*options.compression)));
   }
   if (options.expire_after && options.expire_after->count() > 0 && !options_.drops_expiry) {
-    buffer_ += "\"expire_after_ms\":" + std::to_string(options.expire_after->count()) + ",";
+    fields += "\"expire_after_ms\":" + std::to_string(options.expire_after->count()) + ",";
   }
-  buffer_.back() = '}';
-  buffer_ += '\n';
+  if (!fields.empty()) {
+    fields.pop_back();
+    buffer_ += "{" + fields + "}\n";
+  }
   return {};
 }
 

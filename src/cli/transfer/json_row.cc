@@ -67,8 +67,10 @@ class DumpLine {
 
   Result<void> AddTo(RecordSink& sink, const Origin& origin, const std::string& prefix) {
     const bool expires = record_.expires_at_ms != 0 || record_.lease != 0 || record_.lease_ttl != 0;
-    if (!key_.text && !value_.text && !expires && keyspace_.text && !keyspace_.text->empty()) {
-      return sink.AddKeyspace(*keyspace_.text, options_);
+    const bool declares_keyspace =
+        keyspace_.text ? !keyspace_.text->empty() : options_.compression || options_.expire_after;
+    if (!key_.text && !value_.text && !expires && declares_keyspace) {
+      return sink.AddKeyspace(keyspace_.text.value_or(""), options_);
     }
     if (!key_.text || !value_.text) {
       return BadInput(R"(a line of a dump needs "key" and "value"; for other files, add --key)");

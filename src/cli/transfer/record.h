@@ -38,6 +38,7 @@ struct Record {
 class RecordSink {
  public:
   virtual ~RecordSink() = default;
+  // Without a name, the options are those of the one keyspace that all records come from.
   virtual Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) = 0;
   virtual Result<void> Add(const Record& record) = 0;
 };

@@ -33,8 +33,11 @@ class RecordWriter : public RecordSink {
 };
 
 // For the layouts that hold neither keyspaces nor expiry. `layout` is such as "a table".
-inline Error UnfitKeyspace(std::string_view name, const std::string& layout) {
-  return BadInput(layout + " cannot hold keyspaces such as " + Quoted(name) +
+inline Result<void> CheckUnnamed(std::string_view keyspace, const std::string& layout) {
+  if (keyspace.empty()) {
+    return {};
+  }
+  return BadInput(layout + " cannot hold keyspaces such as " + Quoted(keyspace) +
                   ": dump keys and values as JSON Lines, or add --keyspace or --no-keyspaces");
 }
 

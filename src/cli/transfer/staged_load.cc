@@ -53,6 +53,14 @@ Result<std::uint32_t> StagedLoad::NumberOfKeyspace(std::string_view name) {
 }
 
 Result<void> StagedLoad::AddKeyspace(std::string_view name, const KeyspaceOptions& options) {
+  if (name.empty() && options_.keyspace.empty()) {  // Only a keyspace has options.
+    if (options.expire_after && !options_.drops_expiry) {
+      return BadInput(
+          "the dump is of a keyspace with a default lifetime, which only a keyspace can keep: add "
+          "--keyspace, or --no-expiry");
+    }
+    return {};
+  }
   FIRN_TRY_ASSIGN(const std::uint32_t number, NumberOfKeyspace(name));
   keyspaces_[number].options = options;
   if (options_.drops_expiry) {

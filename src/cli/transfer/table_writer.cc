@@ -34,7 +34,7 @@ TableWriter::TableWriter(const DumpOptions& options, TableLayout layout, Output 
       named_(AddNamedColumns()) {}
 
 Result<void> TableWriter::AddKeyspace(std::string_view name, const KeyspaceOptions& /*options*/) {
-  return UnfitKeyspace(name, "a table");
+  return CheckUnnamed(name, "a table");
 }
 
 Result<void> TableWriter::Add(const Record& record) {

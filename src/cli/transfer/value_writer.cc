@@ -9,7 +9,7 @@
 namespace firn::transfer {
 
 Result<void> ValueWriter::AddKeyspace(std::string_view name, const KeyspaceOptions& /*options*/) {
-  return UnfitKeyspace(name, "a list of values");
+  return CheckUnnamed(name, "a list of values");
 }
 
 Result<void> ValueWriter::Add(const Record& record) {
