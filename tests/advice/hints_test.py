@@ -53,7 +53,7 @@ def test_a_copy_through_scan_warns_and_names_a_whole_one(user):
     user.serve("empty", host=2)
     said = user.run("firn scan | firn batch --endpoints new:7101")
     assert "expiry" in said and "keyspaces" in said
-    user.run(f"{quoted(said, 'firn dump')} --endpoints new:7101")
+    user.run(f"{quoted(said, 'firn dump')} --endpoints new:7101".replace("dump", "dump --no-etcd"))
     assert user.data("--no-etcd --endpoints new:7101") == user.sample.in_node
     assert "expiry" not in user.run("firn batch", "put a 1\n") + user.run("firn batch --literal", "a\t1\n")
 
@@ -156,8 +156,8 @@ def test_a_database_that_has_lost_a_file_is_salvaged(user, lost):
     user.run(f"firn flush --data db; firn put --data db a 1; firn flush --data db; rm db/{lost}")
     said = user.fail("firn put --data db b 2") + user.fail("firn verify db")
     repair = user.attempt(quoted(said, "firn repair"))
-    assert repair.returncode == (3 if lost.endswith(".sst") else 0)
-    user.check_database("NEW", {} if repair.returncode else put("a", "1"))
+    assert repair.returncode == (0 if lost == "SUPER" else 3)
+    user.check_database("NEW", {} if lost.endswith(".sst") else put("a", "1"))
 
 
 @follows(*hints("cli/commands/restore_backup.cc", "firn recover"), *hints("cli/commands/recover.cc", "--yes"),
@@ -202,7 +202,7 @@ def test_authentication_gets_its_first_users(user):
     user.check_cluster(flags="--token $(firn etcd token --user root <<< swordfish)")
 
 
-@follows(*hints("cli/commands/undo.cc", "--keyspace", "--to"),
+@follows(*hints("cli/commands/undo.cc", "--keyspace", "--no-keyspaces", "--to"),
          *hints("cli/undo/prefix_undo.cc", "--overwrite", "--prefix"))
 def test_an_undo_names_the_flags_that_revert_the_rest(user):
     user.archive_sample("db", "archive")
@@ -210,9 +210,10 @@ def test_an_undo_names_the_flags_that_revert_the_rest(user):
     with firn.open(user.folder / "db", archive=user.folder / "archive") as database:
         database.add("counter", 1)
         del database.keyspace("sessions", expire_after=60)["admin"]
-    said = user.run(f"{undo} --prefix ''")
+    user.fail(f"{undo} --prefix ''")
+    said = user.run(f"{undo} --prefix '' --no-keyspaces")
     moment = re.search(r"--to \S+", said)[0]
-    user.run(f"firn undo --data db --archive archive {moment} --prefix '' --overwrite")
+    user.run(f"firn undo --data db --archive archive {moment} --prefix '' --no-keyspaces --overwrite")
     user.run(f"{undo} --prefix '' --keyspace sessions")
     user.run(f"{undo} --keyspace sessions --prefix '' --overwrite")
     user.check_database("db")
@@ -244,7 +245,8 @@ def test_a_directory_of_etcd_goes_to_the_command_that_serves_it(user):
 
 
 @needs_etcd
-@follows(*hints("cluster/takeover/etcd_directory.cc", "firn restore"))
+@follows(*hints("cluster/takeover/etcd_directory.cc", "firn restore", "--skip-hash-check"),
+         *hints("cli/commands/hash_check_flag.h", "--skip-hash-check"))
 def test_etcds_database_is_taken_without_its_log(user):
     etcd = "--etcd-endpoint 127.0.0.1:2379"
     node = user.serve_sample()
@@ -252,6 +254,8 @@ def test_etcds_database_is_taken_without_its_log(user):
     node.stop()
     user.start("etcd --data-dir m1", f"firn load keys.jsonl {etcd}").stop()
     user.run("rm -r m1/member/wal")
-    user.run(quoted(user.fail("firn etcd serve --data-dir m1"), "firn restore"))
+    restore = quoted(user.fail("firn etcd serve --data-dir m1"), "firn restore")
+    assert "has no checksum" in user.fail(restore.replace("--skip-hash-check", ""))
+    user.run(restore)
     user.start("firn etcd serve --data-dir NEW", f"firn count {etcd}")
     assert user.data(etcd) == ETCD_KEYS

@@ -49,14 +49,15 @@ def test_restores_the_librarys_backups_without_changing_them(tmp_path: pathlib.P
     assert files() == before
 
 
-def test_skips_an_unfinished_backup_but_not_a_damaged_one(tmp_path: pathlib.Path) -> None:
+def test_takes_an_older_backup_only_by_its_name(tmp_path: pathlib.Path) -> None:
     table = max(tmp_path.glob("backups/000002/*.sst"))
     for name in ("000003", "000004"):
         os.mkdir(f"backups/{name}")
     shutil.copy(table, "backups/000003")
-    assert restored("backups") == b"new"
-    assert "warning: backups/000004 is newer" in run("restore", "backups", "--check").stderr
-    assert "backups/000003 is newer" in refusal("backups", "--strict")
+    assert "is newer" in run("restore", "backups", "--check", exit_code=1).stderr
+    assert restored(refusal("backups").split("name ")[1].split()[0]) == b"new"
+    for name in ("000003", "000004"):
+        shutil.rmtree(f"backups/{name}")
     content = bytearray(table.read_bytes())
     content[5] ^= 1
     table.write_bytes(content)
@@ -95,17 +96,15 @@ def test_names_the_missing_manifests_of_an_archive() -> None:
     assert "manifest/: missing" in run("archive", "verify", "archive", exit_code=1).stdout
 
 
-def test_a_time_after_the_end_of_the_log_warns() -> None:
+def test_a_time_after_the_end_of_the_log_is_refused() -> None:
     with firn.open("app", archive="archive") as database:
         database.sync_archive()
         shutil.copytree("archive", "idle")
         del database.keyspace("users")["k"]
     time = firn.list_archive("archive")[-1]["last"]["time"].isoformat(timespec="microseconds")
-    assert "the history ends at" in refusal("idle", "--at", time, "--strict")
-    assert restored("idle", "--at", time) == b"new"
+    assert "the history ends at" in refusal("idle", "--at", time)
+    assert restored("idle") == b"new"
     undo = ("undo", "--archive", "idle", "--keyspace", "users", "--prefix", "k", "--data")
-    assert "warning: the archive has no write" in run(*undo, "restored", "--to", time).stderr
-    # This directory has a later write, which may have come before that time.
     advice = run(*undo, "app", "--to", time, exit_code=6).stderr.split()[-2:]
     assert advice[0] == "--revision"
     assert "1 recreated" in run(*undo, "app", *advice).stdout

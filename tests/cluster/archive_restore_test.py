@@ -4,6 +4,7 @@ store. Each restore must equal what clients saw."""
 import http.server
 import json
 import os
+import re
 import shutil
 import subprocess
 import threading
@@ -79,8 +80,7 @@ def test_keyspaces_expiry_and_counters_are_restored_to_each_moment(node, archive
     node.kill()
     for sample, flags in targets:
         with Member(tmp_path / f"round{sample.rounds}") as new:
-            assert "shares its log entry" not in run("restore", archive, *flags,
-                                                     "--data", new.data).stderr
+            run("restore", archive, *flags, "--data", new.data)
             sample.check_new_cluster(new.start())
 
 
@@ -94,14 +94,14 @@ def test_a_machine_that_is_lost_right_after_a_restart_loses_no_archived_write(no
     assert restored(tmp_path / "newest", archive)[0] == {"unflushed": "1"}
 
 
-def test_a_time_after_the_last_write_restores_with_a_warning(node, archive, tmp_path):
+def test_a_time_after_the_last_write_is_refused(node, archive, tmp_path):
     node.put({"a": "1"})
     node.await_archived()
     node.kill()
     command = ("restore", archive, "--at", moment(), "--data", tmp_path / "new")
-    assert "once a minute" in run(*command, "--strict", exit_code=1).stderr
-    assert "warning: the archive has no write after that time" in run(*command).stderr
-    assert restored(tmp_path / "again", *command[1:4]) == ({"a": "1"}, {})
+    said = run(*command, exit_code=1).stderr
+    assert "once a minute" in said and "name no moment" in said
+    assert restored(tmp_path / "newest", archive) == ({"a": "1"}, {})
 
 
 def test_moments_outside_the_archive_are_refused(node, archive, tmp_path):
@@ -121,8 +121,9 @@ def test_a_revision_inside_an_entry_never_brings_later_writes(node, archive, tmp
     inside = node.put({"b": "2", "c": "3"}) - 1
     node.await_archived()
     with Member(tmp_path / "new") as new:
-        assert "shares its log entry" in run("restore", archive, "--revision", inside,
-                                             "--data", new.data).stderr
+        said = run("restore", archive, "--revision", inside, "--data", new.data, exit_code=1).stderr
+        assert "shares its log entry" in said
+        run("restore", archive, *re.search(r"--revision \d+", said)[0].split(), "--data", new.data)
         assert new.start().keys() == {"a": "1"}
 
 
@@ -202,9 +203,8 @@ def test_a_removed_member_does_not_pass_for_the_newest(tmp_path, archive):
         until(lambda: any(removed.glob("FIRN-REMOVED*")), "the mark of the removal", third)
     for folder in set(archive.glob("*/")) - {removed}:
         shutil.rmtree(folder)
-    for flags, exit_code in ((["--strict"], 1), ([], 0)):
-        said = run("restore", archive, *flags, "--data", tmp_path / "new", exit_code=exit_code).stderr
-        assert "was removed" in said and f"--from {removed.name}" in said
+    said = run("restore", archive, "--data", tmp_path / "new", exit_code=1).stderr
+    assert "was removed" in said and f"--from {removed.name}" in said
     run("archive", "verify", archive)
     assert restored(tmp_path / "named", archive, "--from", removed.name)[0] == {"early": "1"}
 

@@ -175,7 +175,7 @@ def test_a_load_warns_if_keys_get_a_lifetime_or_have_expired(node, tmp_path):
         load = ("load", "-", *target)
         for _ in range(2):
             run(*load, "--strict", given=DUMP)
-        rows = run("dump", *target, "--keyspace", "sessions").stdout
+        rows = run("dump", *target, "--keyspace", "sessions").stdout.partition("\n")[2]  # No options.
         run(*load, "--strict", "--keyspace", "users", given=rows)
         assert "lifetime to 1 row" in run(*load, "--keyspace", "sessions", given=rows).stderr
         expired = lines_of({"key": "plain", "value": "", "expires_at_ms": 1})
@@ -206,7 +206,7 @@ def test_appended_rows_continue_and_get_the_lifetime_of_their_keyspace(node):
         for _ in range(2):
             node.firn(*NUMBER_ROWS, "--append", "--keyspace", keyspace, given="n\n" + "x\n" * 150)
         rows = map(json.loads, node.firn("dump", "--keyspace", keyspace).stdout.splitlines())
-        assert [(int(row["key"]), "expires_at_ms" in row) for row in rows] \
+        assert [(int(row["key"]), "expires_at_ms" in row) for row in rows if "key" in row] \
             == [(number, keyspace == "log") for number in range(1, 301)]
     assert "replaces stored" in node.firn(*NUMBER_ROWS, "--keyspace", "log", given="n\nx\n").stderr
     assert node.keys() == {}
@@ -268,10 +268,9 @@ def test_a_dump_says_what_its_user_may_not_read(node):
     assert node.firn("dump", "--strict", *ann).stderr == ""
     node.firn("load", "-", *root, given=DUMP)
     assert node.firn("dump", "--strict", *root).stdout == DUMP
-    done = node.firn("dump", *ann)
-    assert "leaves out any keyspace" in done.stderr and '"keyspace' not in done.stdout
-    assert node.firn("dump", "--strict", *ann, exit_code=2).stdout == ""
-    assert node.firn("dump", "--strict", "--no-keyspaces", *ann).stdout == done.stdout
+    done = node.firn("dump", *ann, exit_code=2)
+    assert "keyspaces that this user may not read" in done.stderr and done.stdout == ""
+    assert node.firn("dump", "--no-keyspaces", *ann).stdout == node.firn("dump", "--no-keyspaces", *root).stdout
     assert "permission denied" in node.firn("dump", *bob, exit_code=4).stderr
 
 
@@ -288,9 +287,9 @@ def test_an_undo_keeps_keyspaces_apart_and_restores_expiry_and_counters(node):
                              'use users\ndel --prefix "" --yes\n')
     run("keyspace", "drop", "sessions", "--yes", "--endpoints", node.addresses["client"])
 
-    done = node.firn(*undo, "--overwrite")
+    assert "--keyspace selects" in node.firn(*undo, "--overwrite", exit_code=2).stderr
+    done = node.firn(*undo, "--overwrite", "--no-keyspaces")
     assert done.stdout == "firn: 4 keys in the archive\n  3 recreated\n  1 reverted\n"
-    assert "--keyspace selects" in done.stderr
     assert "2 would be recreated" in node.firn(*undo, "--keyspace", "sessions", "--dry-run").stdout
     assert node.firn("count", "--keyspace", "users").stdout == "0\n"
     node.firn("count", "--keyspace", "sessions", exit_code=2)

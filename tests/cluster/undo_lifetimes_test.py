@@ -62,7 +62,11 @@ def test_keys_get_their_former_lifetimes(target: Target) -> None:
     target.firn("keyspace", "drop", "s", "--yes")
     assert "3 recreated" in target.undo()
     assert target.dump() == before
-    assert "--keyspace selects" in target.firn("undo", "--revision", target.revision, "--prefix", "").stderr
+    undo = ("undo", "--revision", target.revision, *target.flags, "--prefix")
+    assert "--keyspace selects" in run(*undo, "", exit_code=2).stderr
+    assert "warning: this undo leaves out" in run(*undo, "mark").stderr
+    run(*undo, "mark", "--strict", exit_code=2)
+    assert "1 unchanged" in run(*undo, "", "--no-keyspaces", "--strict").stdout
 
 
 def test_only_an_overwrite_of_the_whole_keyspace_reverts_its_options(target: Target) -> None:

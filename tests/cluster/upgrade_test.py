@@ -352,6 +352,8 @@ async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp
         await await_in_any_log(cluster, "every member supports entries with the leader's time")
         await await_in_any_log(cluster, "every member supports dense tables")
         await write("stamped")
+        await client.Put(key="k", value="later")  # Only a later entry proves the last moment.
+        await all_agree(cluster)
         for node in cluster.nodes:
             assert await asyncio.to_thread(node.stop) == 0, node.log()
     for value, time in moments.items():

@@ -48,7 +48,7 @@ class Restores:
     def check_revision(self, revision):
         done = self._restore("--etcd-revision", revision)
         if SPLIT_ENTRY in done.stderr:
-            self._compare(done, (revision - ENTRY_WRITES_MAX, revision - 1))
+            self._compare(self._restore_before_entry(done), (revision - ENTRY_WRITES_MAX, revision - 1))
         else:
             self._compare(done, (revision, revision))
         self.counts["right by revision"] += 1
@@ -56,7 +56,7 @@ class Restores:
     def check_commit(self, position):
         done = self._restore("--revision", self._transactions.sequence_at(position))
         if SPLIT_ENTRY in done.stderr:
-            self._compare(done, positions=(position - ENTRY_WRITES_MAX, position - 1))
+            self._compare(self._restore_before_entry(done), positions=(position - ENTRY_WRITES_MAX, position - 1))
         else:
             self._compare(done, positions=(position, position))
         self.counts["right by commit"] += 1
@@ -82,6 +82,10 @@ class Restores:
         self._folder.mkdir(exist_ok=True)
         return try_run("restore", self._deployment.url, "--data", self._folder / "data", *flags,
                        KEY, self._deployment.key_file, **BUCKET_ACCESS)
+
+    def _restore_before_entry(self, refused):
+        assert refused.returncode == 1, refused
+        return self._restore(*re.search(r"--revision \d+", refused.stderr)[0].split())
 
     def _compare(self, done, revisions=ANY, positions=ANY):
         """Starts the restored node, and reads it as the loads' users, before its leases expire.

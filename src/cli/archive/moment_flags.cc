@@ -27,7 +27,7 @@ bool MomentFlags::has_any() const {
 }
 
 Result<WantedMoment> MomentFlags::Read() const {
-  WantedMoment wanted{.accepts_doubts = !strict_.is_set()};
+  WantedMoment wanted;
   if (command_.Has(time_flag_)) {
     FIRN_TRY_ASSIGN(
         wanted.time,
@@ -41,8 +41,8 @@ Result<WantedMoment> MomentFlags::Read() const {
 }
 
 Result<void> MomentFlags::WarnOrStop(const FoundMoment& found, std::FILE* warnings) const {
-  for (const std::string& doubt : found.doubts) {
-    FIRN_TRY(strict_.WarnOrStop(doubt, warnings));
+  for (const std::string& warning : found.warnings) {
+    FIRN_TRY(strict_.WarnOrStop(warning, warnings));
   }
   return {};
 }

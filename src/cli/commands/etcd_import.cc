@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/hash_check_flag.h"
 #include "cli/common/command_line.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/progress_ticker.h"
@@ -129,27 +130,30 @@ void AddEtcdImportCommand(const Command& parent) {
 The import copies keys, their history since the last compaction, leases, users and roles, but not
 alarms. The node must serve etcd's API. If authentication is enabled, log in with the root role.
 
-Before it writes, the import verifies the snapshot's checksum, if there is one, and checks that no
-key is too long and no revision is too large. Each revision is imported in one request, so a delete
-of tens of thousands of keys can be too large. Compact etcd's history past that delete before you
-take the snapshot, or raise the nodes' setting etcd-request-max.)");
+Before it writes, the import verifies the snapshot's checksum, and checks that no key is too long
+and no revision is too large. Each revision is imported in one request, so a delete of tens of
+thousands of keys can be too large. Compact etcd's history past that delete before you take the
+snapshot, or raise the nodes' setting etcd-request-max.)");
   const auto& path = command.Required("FILE", "Snapshot file");
   const auto& revision_bump = command.Option<std::uint64_t>(
       "--bump-revision",
       "Skip this many revisions and mark the history as compacted; use it if "
       "clients have seen writes after the snapshot",
       0, InRange(std::uint64_t{0}, kRevisionBumpMax).Unlisted());
-  RunLoggedIn(command, std::chrono::minutes(10), [&](EtcdConnection& connection) -> Result<int> {
-    FIRN_TRY(RejectCluster(path));
-    FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(path));
-    FIRN_TRY_ASSIGN(const auto imported, WithProgress("importing", [&] {
-                      return ImportIntoCluster(connection, snapshot, revision_bump);
-                    }));
-    std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),
-                static_cast<unsigned long long>(imported.changes),
-                static_cast<unsigned long long>(imported.revision));
-    return kOk;
-  });
+  const HashCheckFlag hash_check(command);
+  RunLoggedIn(command, std::chrono::minutes(10),
+              [&, hash_check](EtcdConnection& connection) -> Result<int> {
+                FIRN_TRY(RejectCluster(path));
+                FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(path));
+                FIRN_TRY(hash_check.Check(path, snapshot.has_checksum));
+                FIRN_TRY_ASSIGN(const auto imported, WithProgress("importing", [&] {
+                                  return ImportIntoCluster(connection, snapshot, revision_bump);
+                                }));
+                std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),
+                            static_cast<unsigned long long>(imported.changes),
+                            static_cast<unsigned long long>(imported.revision));
+                return kOk;
+              });
 }
 
 }  // namespace firn::cli

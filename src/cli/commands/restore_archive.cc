@@ -128,9 +128,6 @@ Result<int> ArchiveRestoreFlags::RestoreMoment(const std::vector<FoundArchive>& 
         "directory, with local_bytes_max"};
   }
   FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment(archives, wanted));
-  for (const std::string& note : moment.notes) {
-    std::fprintf(stderr, "firn restore: %s\n", note.c_str());
-  }
   FIRN_TRY(moment_.WarnOrStop(moment));
   return is_library ? RestoreLibraryMoment(moment, directory, shows_progress_)
                     : RestoreMemberMoment(moment, directory, is_cold_, shows_progress_);

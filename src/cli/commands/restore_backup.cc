@@ -223,16 +223,16 @@ Result<void> RestoreLibraryBackup(const RestoreRequest& request, const std::stri
 }
 
 // A backup that has lost its metadata looks like one that was never finished.
-Result<void> WarnOfSkippedBackups(const RestoreRequest& request, const std::string& folder,
-                                  const std::string& chosen) {
+Result<void> RefuseNewerBackups(const std::string& folder, const std::string& chosen) {
   const std::string number = std::filesystem::path(chosen).filename().string();
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, PosixFileSystem()->List(folder));
   for (const std::string& name : names) {
     if (name.find_first_not_of("0123456789") == std::string::npos &&
         std::pair(name.size(), name) > std::pair(number.size(), number)) {
-      FIRN_TRY(request.strict.WarnOrStop(
-          JoinPath(folder, name) +
-          " is newer, but unfinished or damaged: to confirm the older backup, name " + chosen));
+      return Error{ErrorCode::kInvalidArgument,
+                   JoinPath(folder, name) +
+                       " is newer, but unfinished or damaged: to confirm the older backup, name " +
+                       chosen};
     }
   }
   return {};
@@ -248,7 +248,7 @@ Result<void> RestoreFromDirectory(const RestoreRequest& request, const std::stri
                                              "directory of the one to restore"};
     }
     FIRN_TRY(newest);
-    FIRN_TRY(WarnOfSkippedBackups(request, path, *newest));
+    FIRN_TRY(RefuseNewerBackups(path, *newest));
     std::fprintf(stderr, "firn restore: the newest complete backup is %s\n", newest->c_str());
     return RestoreLibraryBackup(request, *newest);
   }

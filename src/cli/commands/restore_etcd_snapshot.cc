@@ -49,12 +49,7 @@ Result<cluster::ImportSummary> CreateStoreFrom(const cluster::BoltFile& snapshot
 
 Result<void> RestoreEtcdSnapshot(const RestoreRequest& request) {
   FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(request.source));
-  if (!snapshot.has_checksum) {
-    std::fprintf(stderr,
-                 "%s has no checksum. A copy of etcd's database lacks the writes that are only in "
-                 "its WAL.\n",
-                 request.source.c_str());
-  }
+  FIRN_TRY(request.hash_check.Check(request.source, snapshot.has_checksum));
   if (request.directory.empty()) {
     return CheckEtcdSnapshot(request, snapshot);
   }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "archive/encryption/key.h"
+#include "cli/commands/hash_check_flag.h"
 #include "cli/common/strict_flag.h"
 #include "firn/result.h"
 #include "server/stop_signals.h"
@@ -19,6 +20,7 @@ struct RestoreRequest {
   bool shows_progress = false;
   const server::StopSignals& signals;  // A signal aborts the restore with kClosed.
   const StrictFlag& strict;
+  const HashCheckFlag& hash_check;
   encryption::OptionalKey key{};
 };
 

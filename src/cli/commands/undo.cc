@@ -40,9 +40,6 @@ namespace firn::cli {
 
 namespace {
 
-constexpr const char* kUndoOmitsKeyspaces =
-    "this undo leaves out the keys in keyspaces; --keyspace selects one";
-
 // Where the archive and the etcd API are.
 struct UndoCluster {
   std::uint64_t id = 0;
@@ -52,7 +49,8 @@ struct UndoCluster {
 
 struct UndoRequest {
   const MomentFlags& moment_flags;
-  UndoOptions options{};
+  UndoOptions options;
+  bool omits_keyspaces = false;
   WantedMoment wanted{};
   std::string api{};  // These may be empty.
   std::string archive_url{};
@@ -225,9 +223,6 @@ Result<void> AnnounceMoment(const ClientContext& context, const UndoRequest& req
   FIRN_TRY(request.moment_flags.WarnOrStop(moment, context.streams.err));
   context.Warn("reading the state of " + DescribePoint(moment.point) + " from " +
                LocationOf(*moment.archive.store));
-  for (const std::string& note : moment.notes) {
-    context.Warn(note);
-  }
   if (request.wanted.time) {  // An age would name a later moment the next time.
     context.Warn("to repeat this undo, use --to " + request.wanted.time->Describe());
   }
@@ -264,13 +259,27 @@ int RunUndos(const ClientContext& context, const UndoRequest& request, const Fou
   return too_large == 0 ? kOk : kRefused;
 }
 
-Result<PastKeyspace> FindPastKeyspace(const ClientContext& context, const StoreView& past,
-                                      const std::string& name) {
+// For a past state that has keyspaces. A prefix selects keys of the default keyspace, as in every
+// command, but the empty prefix would pass for all keys.
+Result<void> CheckOmittedKeyspaces(const ClientContext& context, const UndoRequest& request) {
+  constexpr const char* kCause =
+      "this undo leaves out the keys in keyspaces; --keyspace selects one, and --no-keyspaces "
+      "confirms the keys outside of them";
+  if (request.omits_keyspaces) {
+    return {};
+  }
+  if (request.options.prefix.empty()) {
+    return Error{ErrorCode::kInvalidArgument, kCause};
+  }
+  return request.options.strict.WarnOrStop(kCause, context.streams.err);
+}
+
+Result<PastKeyspace> FindPastKeyspace(const ClientContext& context, const UndoRequest& request,
+                                      const StoreView& past) {
+  const std::string& name = request.options.keyspace.name;
   if (name.empty()) {
     FIRN_TRY_ASSIGN(const auto others, past.ListKeyspaces({}, 1));
-    if (!others.empty()) {
-      context.Warn(kUndoOmitsKeyspaces);
-    }
+    FIRN_TRY(others.empty() ? Result<void>() : CheckOmittedKeyspaces(context, request));
     return PastKeyspace();
   }
   FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, past.FindKeyspace(name));
@@ -295,29 +304,26 @@ Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   const StoreView view(store, std::chrono::floor<UnixTime>(MonotonicClock().UnixNow()));
   view.CatchUpWithClock();
   if (request.api != "etcd") {
-    PastKeyspace& keyspace = request.options.keyspace;
-    FIRN_TRY_ASSIGN(keyspace, FindPastKeyspace(context, view, keyspace.name));
+    FIRN_TRY_ASSIGN(request.options.keyspace, FindPastKeyspace(context, request, view));
   }
   const HistoricalReader etcd_rows(store, store->TakeSnapshot());
   return RunUndos(context, request, moment, PastCluster{view, etcd_rows},
                   PlanUndos(context, cluster, request));
 }
 
-// The archive's newest state stands for a later time only if the directory has written nothing
-// since.
-Result<void> RefuseIfArchiveLags(const StoreFlags& flags, const FoundMoment& moment) {
-  if (moment.plan.proof != MomentProof::kNone) {
-    return {};
+// An undo needs a moment, so it names the revision of the archive's newest state.
+Result<FoundMoment> FindDirectoryMoment(const FoundArchive& archive, const WantedMoment& wanted) {
+  Result<FoundMoment> found = FindMoment({&archive, 1}, wanted);
+  if (found || found.error().code != ErrorCode::kNotFound ||
+      Reaches({&archive, 1}, wanted).value_or(true)) {
+    return found;
   }
-  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> live, flags.opener->Follow(flags.directory, {}));
-  if (live->LatestSequence() <= moment.point.sequence) {
-    return {};
-  }
-  return Error{ErrorCode::kNotFound, "the history ends at " + DescribePoint(moment.point) +
-                                         ", before that time, and " + flags.directory +
-                                         " has later writes that the archive lacks: to go back to "
-                                         "that older state, pass --revision " +
-                                         std::to_string(moment.point.sequence.value)};
+  FIRN_TRY_ASSIGN(const FoundMoment newest, FindMoment({&archive, 1}, {}));
+  return Error{ErrorCode::kNotFound,
+               "the history ends at " + DescribePoint(newest.point) +
+                   ", before that moment, and later writes may be missing: to go back to that "
+                   "older state, pass --revision " +
+                   std::to_string(newest.point.sequence.value)};
 }
 
 // The moment comes first, because opening a directory with cold tables continues its archive.
@@ -330,8 +336,7 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   FIRN_TRY(AsReply(RequireSource(flags.directory, PathKind::kDatabase)));
   FoundArchive archive{.url = request.archive_url, .member = {}, .store = {}};
   FIRN_TRY_ASSIGN(archive.store, flags.opener->OpenArchive(flags.directory));
-  FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment({&archive, 1}, request.wanted));
-  FIRN_TRY(RefuseIfArchiveLags(flags, moment));
+  FIRN_TRY_ASSIGN(const FoundMoment moment, FindDirectoryMoment(archive, request.wanted));
   FIRN_TRY(AnnounceMoment(context, request, moment));
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past,
                   WithProgress("reading the archive", [&] { return OpenPastDatabase(moment); }));
@@ -339,8 +344,9 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   if (PastKeyspace& keyspace = request.options.keyspace; !keyspace.name.empty()) {
     FIRN_TRY(keys->SelectKeyspace(keyspace.name));
     FIRN_TRY_ASSIGN(keyspace.options, keys->SelectedKeyspaceOptions());
-  } else if (const auto others = keys->ListKeyspaces(); others && !others->empty()) {
-    context.Warn(kUndoOmitsKeyspaces);
+  } else {
+    FIRN_TRY_ASSIGN(const auto others, keys->ListKeyspaces());
+    FIRN_TRY(others.empty() ? Result<void>() : CheckOmittedKeyspaces(context, request));
   }
   flags.is_read_only = request.options.is_dry_run;
   flags.opener = &flags.opener->ForReadingArchive();
@@ -376,7 +382,12 @@ void AddUndoCommand(const ClientRoot& root) {
       StoreAccess::kWrite);
   command.AddKeyspaceFlag();
   const auto& prefix = command.Required("--prefix", "Prefix of the keys; '' means all keys");
-  const MomentFlags moment(command, "--to", StrictFlag(command));
+  const bool& omits_keyspaces =
+      command.Flag("--no-keyspaces", "Undo only the keys outside of keyspaces");
+  command.argument("--no-keyspaces").Excludes({"--keyspace"});
+  command.OverrideUrlKeyspaceWith("--no-keyspaces");
+  const StrictFlag strict(command);
+  const MomentFlags moment(command, "--to", strict);
   const bool& is_dry_run = command.Flag("--dry-run", "List what would change, and write nothing");
   const bool& overwrites =
       command.Flag("--overwrite", "Also revert keys that have another value, expiry or lease now");
@@ -394,13 +405,15 @@ void AddUndoCommand(const ClientRoot& root) {
   for (const char* flag : {"--api", "--etcd-endpoint", "--etcd-revision", "--expired", "--from"}) {
     command.ExcludeDataFor(flag);
   }
-  command.Run([&, command, moment](const ClientContext& context) -> Outcome {
+  command.Run([&, command, strict, moment](const ClientContext& context) -> Outcome {
     const DirectoryOpener& opener = *command.store_flags().opener;
     UndoRequest request{.moment_flags = moment,
-                        .options = {.prefix = "",
+                        .options = {.strict = strict,
+                                    .prefix = "",
                                     .overwrites = overwrites,
                                     .includes_expired = includes_expired,
                                     .is_dry_run = is_dry_run},
+                        .omits_keyspaces = omits_keyspaces,
                         .api = api,
                         .archive_url = opener.archive_flag(),
                         .etcd_url = etcd,

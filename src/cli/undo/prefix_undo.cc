@@ -141,8 +141,11 @@ client::Reply<PrefixUndo::KeyspaceFate> PrefixUndo::DecideKeyspace() {
     return KeyspaceFate::kRecreate;
   }
   FIRN_TRY_ASSIGN(const KeyspaceOptions live, live_->SelectedKeyspaceOptions());
+  const auto warn = [this](const std::string& text) {
+    return AsReply(options_.strict.WarnOrStop(text, context_.streams.err));
+  };
   if (live.compression && !past.options.compression) {
-    context_.Warn(label + " has its own compression now, which stays until it is dropped");
+    FIRN_TRY(warn(label + " has its own compression now, which stays until it is dropped"));
   }
   const std::string changed = NameChangedOptions(past.options, live);
   if (changed.empty()) {
@@ -150,7 +153,7 @@ client::Reply<PrefixUndo::KeyspaceFate> PrefixUndo::DecideKeyspace() {
   }
   const std::string finding = label + " has another " + changed + " now, which the undo ";
   if (!options_.overwrites || !covers_named_keyspace()) {
-    context_.Warn(finding + "keeps; --prefix '' --overwrite reverts the whole keyspace");
+    FIRN_TRY(warn(finding + "keeps; --prefix '' --overwrite reverts the whole keyspace"));
     return KeyspaceFate::kKeep;
   }
   context_.Warn(finding + (options_.is_dry_run ? "would revert" : "reverts"));

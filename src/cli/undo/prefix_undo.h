@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "cli/common/json_output.h"
+#include "cli/common/strict_flag.h"
 #include "cli/store/client_command.h"
 #include "cli/store/store.h"
 #include "etcd/row_reader.h"
@@ -46,6 +47,7 @@ struct PastCluster {
 };
 
 struct UndoOptions {
+  const StrictFlag& strict;
   std::string prefix;
   PastKeyspace keyspace{};
   bool overwrites = false;

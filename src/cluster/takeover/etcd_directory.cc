@@ -26,7 +26,7 @@ Error CannotTakeOver(const EtcdDirectory::Source& source, const std::string& why
 
 std::string DatabaseAloneAdvice(const EtcdDirectory::Source& source) {
   return "to take the database alone, run `firn restore " + EtcdDatabaseIn(source.member_folder) +
-         " --data NEW`, and set --data-dir to NEW";
+         " --data NEW --skip-hash-check`, and set --data-dir to NEW";
 }
 
 std::string DescribeDamage(const std::string& database, const Error& error) {

@@ -53,29 +53,23 @@ Result<void> ReadToRevision(ArchiveStore& store, Scheduler& scheduler, const Wan
   if (wanted.revision == base.point.sequence.value) {
     return {};  // It needs no log, which may be lost.
   }
-  bool is_split = false;
   const auto visit = [&](const ArchivedRecord& record) -> Result<bool> {
     if (record.last <= base.point.sequence) {
       return true;
     }
     if (found.archive.member && wanted.revision >= record.first.value &&
         wanted.revision < record.last.value) {
-      FIRN_TRY_ASSIGN(is_split, HasWriteAfter(record, *wanted.revision));
-      plan.target.moment.sequence = is_split ? *wanted.revision : record.last.value;
+      FIRN_TRY_ASSIGN(found.splits_entry, HasWriteAfter(record, *wanted.revision));
+      plan.target.moment.sequence = found.splits_entry ? *wanted.revision : record.last.value;
     }
     if (plan.Excludes(record.stamp, record.last, record.applied_state)) {
-      is_split |= wanted.etcd_revision > EtcdRevisionOf(found.point.applied.state);
+      found.splits_entry |= wanted.etcd_revision > EtcdRevisionOf(found.point.applied.state);
       return false;
     }
     found.point = record.point();
     return !wanted.revision || record.last.value < *wanted.revision;
   };
   FIRN_TRY(ReadRun(store, scheduler, {base.run, base.first_piece, plan.pieces_end}, visit));
-  if (is_split) {
-    found.notes.emplace_back(
-        "that revision shares its log entry with later writes, so this state ends before the "
-        "entry");
-  }
   return {};
 }
 
@@ -145,13 +139,6 @@ std::uint64_t EtcdRevisionOf(std::string_view applied_state) {
   return state ? state->etcd.revision : 0;
 }
 
-std::string DoubtAboutEnd(const StatePoint& end) {
-  return "the archive has no write after that time, so this is its newest state, of " +
-         DescribePoint(end) +
-         ". Later writes are missing if the writer lags or has failed: wait for its next time "
-         "mark, which comes within a minute, or name the state with --revision";
-}
-
 Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive) {
   ArchiveStore store(archive.store);
   FIRN_TRY_ASSIGN(const SurveyedLog log, SurveyLog(store, archive.member.has_value()));
@@ -213,9 +200,6 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
   if (archive.member && IsBeforeJoining(found.point)) {
     return found.plan.target.CannotRestore(store,
                                            ": this member had not received the cluster's data yet");
-  }
-  if (found.plan.proof == MomentProof::kNone) {
-    found.doubts.push_back(DoubtAboutEnd(found.plan.end));
   }
   return found;
 }

@@ -17,9 +17,6 @@ namespace firn {
 
 std::uint64_t EtcdRevisionOf(std::string_view applied_state);
 
-// For a time after the end of the log.
-std::string DoubtAboutEnd(const StatePoint& end);
-
 // The newest state in the log, whether or not it can be restored. kNotFound without a log.
 Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive);
 

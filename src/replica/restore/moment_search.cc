@@ -173,16 +173,6 @@ Error WithAlternative(Error error, const FoundMoment& other) {
   return error;
 }
 
-Result<void> DoubtOrRefuse(Error cause, const WantedMoment& wanted, FoundMoment& found) {
-  if (!wanted.accepts_doubts) {
-    return WithAlternative(std::move(cause), found);
-  }
-  found.doubts.push_back(cause.context + "; the state of " + DescribePoint(found.point) +
-                         " may lack writes, and --from " + found.archive.member->name() +
-                         " confirms it");
-  return {};
-}
-
 Result<void> CheckAgreement(const FoundMoment& best, const FoundMoment& other) {
   if (other.plan.era == 0 || other.plan.era == best.plan.era ||
       other.point.sequence == best.point.sequence) {
@@ -201,10 +191,10 @@ Result<void> CheckStillMember(std::span<const MemberAnswer> members, const Membe
     return {};
   }
   if (chosen.is_removed) {
-    return DoubtOrRefuse({ErrorCode::kNotFound, LocationOf(*found.archive.store) +
-                                                    ": this member was removed from the cluster, "
-                                                    "and no other has archived the later writes"},
-                         wanted, found);
+    return WithAlternative({ErrorCode::kNotFound, LocationOf(*found.archive.store) +
+                                                      ": this member was removed from the cluster, "
+                                                      "and no other has archived the later writes"},
+                           found);
   }
   std::vector<NodeId> unseen = state->membership.voters;
   for (const MemberAnswer& member : members) {
@@ -212,13 +202,18 @@ Result<void> CheckStillMember(std::span<const MemberAnswer> members, const Membe
       std::erase(unseen, NodeId{member.archive->member->node});
     }
   }
-  if (2 * unseen.size() >= state->membership.voters.size()) {
-    found.doubts.push_back("the archive has no log of " + std::to_string(unseen.size()) +
-                           " of the " + std::to_string(state->membership.voters.size()) +
-                           " voters: if the cluster went on after " +
-                           DescribeTime(found.point.time) + ", those writes are missing; --from " +
-                           found.archive.member->name() + " confirms that state");
+  if (2 * unseen.size() < state->membership.voters.size()) {
+    return {};
   }
+  const std::string cause = "the archive has no log of " + std::to_string(unseen.size()) +
+                            " of the " + std::to_string(state->membership.voters.size()) +
+                            " voters, and the cluster may have gone on after " +
+                            DescribeTime(found.point.time);
+  if (!wanted.is_newest()) {
+    return WithAlternative({ErrorCode::kNotFound, cause}, found);
+  }
+  found.warnings.push_back(cause + ", where the newest archived state ends; --from " +
+                           found.archive.member->name() + " names that state");
   return {};
 }
 
@@ -251,13 +246,9 @@ Result<FoundMoment> ChooseMember(std::span<const MemberAnswer> members,
     if (member.found) {
       FIRN_TRY(CheckAgreement(best, *member.found));
     } else if (Contests(member, best, wanted)) {
-      // Only a member whose log is too damaged to show its end may still be the one that is behind.
-      if (member.log_end || wanted.time) {
-        return WithAlternative(member.found.error(), best);
-      }
-      FIRN_TRY(DoubtOrRefuse(member.found.error(), wanted, best));
+      return WithAlternative(member.found.error(), best);
     } else if (HasDamage(member.found)) {
-      best.notes.push_back("skipping a member: " + member.found.error().Describe());
+      best.warnings.push_back("skipping a member: " + member.found.error().Describe());
     }
   }
   if (wanted.is_newest() || best.plan.proof != MomentProof::kLog) {
@@ -322,7 +313,7 @@ const ClusterAnswer& NearestCluster(std::span<const ClusterAnswer> clusters,
 }
 
 Result<FoundMoment> SearchClusters(std::span<const FoundArchive> archives,
-                                   const WantedMoment& wanted, bool& is_ambiguous) {
+                                   const WantedMoment& wanted) {
   std::map<std::uint64_t, std::vector<MemberAnswer>> members;
   std::vector<std::vector<StampTime>> abandoned_at(archives.size());
   if (wanted.time && archives.size() > 1) {
@@ -330,7 +321,6 @@ Result<FoundMoment> SearchClusters(std::span<const FoundArchive> archives,
   }
   for (std::size_t index = 0; index < archives.size(); ++index) {
     FIRN_TRY_ASSIGN(MemberAnswer answer, AskMember(archives[index], wanted, abandoned_at[index]));
-    is_ambiguous |= answer.evidence.is_ambiguous;
     members[ClusterOf(archives[index])].push_back(std::move(answer));
   }
   std::vector<ClusterAnswer> candidates;
@@ -349,12 +339,24 @@ Result<FoundMoment> SearchClusters(std::span<const FoundArchive> archives,
   return (candidates.empty() ? NearestCluster(others, wanted) : candidates.front()).found;
 }
 
-// Gives a healthy writer the time to upload the writes before a very recent moment.
-void AwaitUploads(const WantedMoment& wanted) {
+// Gives a healthy writer the time to upload the writes before a very recent moment. Returns whether
+// the moment was that recent.
+bool AwaitUploads(const WantedMoment& wanted) {
   constexpr StampTime kUploadDelay = std::chrono::seconds(3);
   const auto scheduler = wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler();
   const StampTime age = scheduler->clock().ExactUnixNow() - wanted.time->last;
-  scheduler->Pause(kUploadDelay - std::clamp(age, StampTime(0), kUploadDelay));
+  if (age >= kUploadDelay) {
+    return false;
+  }
+  scheduler->Pause(kUploadDelay - std::max(age, StampTime(0)));
+  return true;
+}
+
+// The nearest state is not the wanted one, or nothing proves that it is.
+Error NearestStateOnly(const char* cause, const StatePoint& nearest) {
+  return {ErrorCode::kNotFound, std::string(cause) + "; --revision " +
+                                    std::to_string(nearest.sequence.value) +
+                                    " takes the state of " + DescribePoint(nearest) + " instead"};
 }
 
 }  // namespace
@@ -378,24 +380,20 @@ Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment&
 }
 
 Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
-  bool is_ambiguous = false;
-  Result<FoundMoment> found = SearchClusters(archives, wanted, is_ambiguous);
-  if (found || found.error().code != ErrorCode::kNotFound || !wanted.accepts_doubts ||
-      !wanted.time || is_ambiguous) {
-    return found;
+  Result<FoundMoment> found = SearchClusters(archives, wanted);
+  if (!found && found.error().code == ErrorCode::kNotFound && wanted.time && AwaitUploads(wanted)) {
+    found = SearchClusters(archives, wanted);
   }
-  AwaitUploads(wanted);
-  // A live log grows, so the newest state is read before the check that it precedes the time.
-  Result<FoundMoment> newest = SearchClusters(
-      archives, {.scheduler = wanted.scheduler, .accepts_doubts = true}, is_ambiguous);
-  FIRN_TRY_ASSIGN(const bool is_reached, Reaches(archives, wanted));
-  if (is_reached || !newest || newest->point.time >= wanted.time->first) {
-    return SearchClusters(archives, wanted, is_ambiguous);
+  if (found && found->plan.proof == MomentProof::kNone) {
+    return NearestStateOnly(
+        "the archive has no write after that time, so earlier ones may be missing", found->point);
   }
-  newest->plan.is_newest = false;  // The restored directory must not catch up.
-  newest->plan.proof = MomentProof::kNone;
-  newest->doubts.insert(newest->doubts.begin(), DoubtAboutEnd(newest->point));
-  return newest;
+  if (found && found->splits_entry) {
+    return NearestStateOnly(
+        "that revision shares its log entry with later writes, and an entry cannot be split",
+        found->point);
+  }
+  return found;
 }
 
 }  // namespace firn

@@ -26,17 +26,15 @@ struct WantedMoment {
   std::optional<std::uint64_t> revision{};
   std::optional<std::uint64_t> etcd_revision{};
   std::shared_ptr<Scheduler> scheduler{};  // For the downloads. If null, the search starts threads.
-  // Takes a state that may be the wanted one, although the archive cannot prove it. A state that is
-  // known to lack writes is still refused.
-  bool accepts_doubts = false;
 };
 
 struct FoundMoment {
   FoundArchive archive;
   RestorePlan plan{};
-  StatePoint point{};                 // What the plan restores.
-  std::vector<std::string> notes{};   // What the operator should know about it.
-  std::vector<std::string> doubts{};  // Why it may be the wrong state. See StrictFlag.
+  StatePoint point{};                   // What the plan restores.
+  std::vector<std::string> warnings{};  // What the operator should know about a right state.
+  // The wanted revision lies within the log entry after `point`. FindMoment refuses that.
+  bool splits_entry = false;
 };
 
 // Returns false while the logs end before the moment, so that waiting may help.

@@ -138,15 +138,14 @@ class MemberLog {
 
 WantedMoment At(StampTime time) { return {.time = ClockTick::Of(time)}; }
 
-// The revision, the doubts and the notes, or the refusal.
+// The revision and the first warning, or the refusal.
 std::string Search(const std::vector<FoundArchive>& archives, const WantedMoment& wanted = {}) {
   const Result<FoundMoment> found = FindMoment(archives, wanted);
   if (!found) {
     return found.error().context;
   }
   return std::to_string(found->point.sequence.value) +
-         (found->doubts.empty() ? "" : ": " + found->doubts[0]) +
-         (found->notes.empty() ? "" : ": " + found->notes[0]);
+         (found->warnings.empty() ? "" : ": " + found->warnings[0]);
 }
 
 bool Says(const std::string& text, const std::string& part) { return text.contains(part); }
@@ -226,38 +225,29 @@ TEST(MomentSearch, ARemovedMemberGivesTheNewestStateOnlyIfItIsNamed) {
   EXPECT_PRED2(Says, Search({other.archive}), "was removed");
 }
 
-WantedMoment Likely(WantedMoment wanted = {}) {
-  wanted.accepts_doubts = true;
-  return wanted;
-}
-
-TEST(MomentSearch, ATimeAfterEveryLogTakesTheNewestStateWithADoubt) {
+TEST(MomentSearch, ATimeAfterEveryLogIsRefused) {
   const MemberLog behind(1, {1, 10s}, 1);
   MemberLog ahead(2, {1, 10s}, 1);
   ahead.Apply({1, 20s});
   const std::vector all{behind.archive, ahead.archive};
-  EXPECT_EQ(Search(all, Likely(At(15s))), "1");
-  EXPECT_PRED2(Says, Search(all, Likely(At(30s))), "2: the archive has no write after that time");
+  EXPECT_EQ(Search(all, At(15s)), "1");
+  EXPECT_PRED2(Says, Search(all, At(30s)), "the history ends at");
   ahead.StartFromTables({1, 40s}, 5);
-  EXPECT_PRED2(Says, Search(all, Likely(At(30s))), "in a gap");
+  EXPECT_PRED2(Says, Search(all, At(30s)), "in a gap");
   ahead.StartRun({1, 50s}, 8);
   ahead.Apply({1, 60s});
-  EXPECT_FALSE(FindMoment(all, Likely(At(70s)))) << "the log shows writes that no base has";
+  EXPECT_FALSE(FindMoment(all, At(70s))) << "the log shows writes that no base has";
 }
 
-TEST(MomentSearch, AMemberThatMayBeBehindIsADoubtAndOneThatIsBehindIsRefused) {
+TEST(MomentSearch, AMemberThatIsOrMayBeBehindIsRefused) {
   const MemberLog intact(1, {1, 10s}, 1);
   MemberLog damaged(2, {1, 10s}, 1);
   damaged.Apply({1, 20s});
   const std::vector all{intact.archive, damaged.archive};
   damaged.LoseManifests(1);
-  EXPECT_FALSE(FindMoment(all, Likely()));
-  damaged.DamageLastPiece();
   EXPECT_FALSE(FindMoment(all, {}));
-  EXPECT_PRED2(Says, Search(all, Likely()), "may lack writes");
-  intact.Put(kRemovalPrefix, "without a time");
-  EXPECT_PRED2(Says, FindMoment({&intact.archive, 1}, Likely()).value().doubts.at(0),
-               "was removed");
+  damaged.DamageLastPiece();
+  EXPECT_PRED2(Says, Search(all), "takes that member's state");
 }
 
 // Entries 2 to 5 at 20 to 50 s. The tests take a snapshot of the disks after entry 2.
