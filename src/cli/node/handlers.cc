@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/printable.h"
 #include "cli/node/node.h"
 #include "db/tree/view.h"
 #include "db/version/table_file.h"
@@ -77,7 +78,12 @@ Result<Reply> Scan(Engine& engine, std::size_t bytes_max, const Request& request
   std::string entries = "[";
   while (left > 0 && entry.valid()) {
     entries += entries.size() > 1 ? ", " : "";
-    AppendJson(entries, {{"key", entry.key()}, {"value", entry.value()}});
+    if (!AppendJson(entries, {{"key", entry.key()}, {"value", entry.value()}})) {
+      return Error{
+          ErrorCode::kUnsupported,
+          "the key " + Printable(entry.key()) +
+              " or its value is not UTF-8, so JSON cannot hold it: read it with 'firn scan'"};
+    }
     if (entries.size() > bytes_max) {
       return Error{ErrorCode::kInvalidArgument, "the reply would exceed " +
                                                     std::to_string(bytes_max) +
@@ -102,7 +108,11 @@ Result<Reply> AppendLog(PlainLog& log, const Request& request) {
 Result<Reply> ReadLog(PlainLog& log, const Request& request) {
   FIRN_TRY_ASSIGN(const std::uint64_t offset, request.Integer("offset"));
   FIRN_TRY_ASSIGN(const PlainLog::Entry entry, log.Read(offset));
-  return Reply{{"payload", entry.payload}, {"checksum_valid", entry.checksum_is_valid}};
+  // Damage may leave bytes that are no text, and the reply must still report the checksum.
+  std::string unused;
+  const bool has_text = entry.checksum_is_valid || AppendJson(unused, entry.payload);
+  return Reply{{"payload", has_text ? Reply(entry.payload) : Reply()},
+               {"checksum_valid", entry.checksum_is_valid}};
 }
 
 Result<Reply> LogInfo(PlainLog& log, const Request&) {

@@ -16,7 +16,22 @@ void Node::On(std::string type, Handler handler) {
 
 Result<void> Node::Answer(std::string_view line, std::string& out) {
   FIRN_TRY_ASSIGN(const JsonMessage message, ParseMessage(line));
+  const std::size_t start = out.size();
   Result<Reply> result = Dispatch(message);
+  const bool is_data = result.has_value();
+  if (!AppendReply(message, std::move(result), out) && is_data) {
+    out.resize(start);
+    AppendReply(message,
+                Error{ErrorCode::kUnsupported,
+                      "the value is not UTF-8, so JSON cannot hold it: read it with 'firn get'"},
+                out);
+  }
+  ++next_message_id_;
+  out += '\n';
+  return {};
+}
+
+bool Node::AppendReply(const JsonMessage& message, Result<Reply> result, std::string& out) const {
   Reply body = {{"type", result ? message.body["type"].get<std::string>() + "_ok" : "error"},
                 {"in_reply_to", message.id}};
   if (result) {
@@ -29,13 +44,11 @@ Result<void> Node::Answer(std::string_view line, std::string& out) {
     body["code"] = ReplyCodeOf(result.error().code);
     body["text"] = result.error().context;
   }
-  body["msg_id"] = next_message_id_++;
+  body["msg_id"] = next_message_id_;
   // Before `init`, the node replies under the name it was addressed by.
-  AppendJson(out, {{"src", id_.empty() ? message.destination : id_},
-                   {"dest", message.source},
-                   {"body", std::move(body)}});
-  out += '\n';
-  return {};
+  return AppendJson(out, {{"src", id_.empty() ? message.destination : id_},
+                          {"dest", message.source},
+                          {"body", std::move(body)}});
 }
 
 Result<Reply> Node::Dispatch(const JsonMessage& message) {

@@ -40,6 +40,8 @@ class Node {
   Result<void> Answer(std::string_view line, std::string& out);
 
  private:
+  // Returns the result of AppendJson.
+  bool AppendReply(const JsonMessage& message, Result<Reply> result, std::string& out) const;
   Result<Reply> Dispatch(const JsonMessage& message);
   Result<Reply> Initialise(const Request& request);
 

@@ -3,15 +3,16 @@
 
 #include <string>
 
+#include "base/text/hex.h"
 #include "base/utf8.h"
 
 namespace firn::node {
 
 namespace {
 
-// The protocol differs from dump() in two details: DEL is not escaped, and every byte of invalid
-// UTF-8, which other programs may have stored, becomes its own U+FFFD.
-void AppendString(std::string& out, std::string_view text) {
+// The protocol differs from dump() in two details: DEL is not escaped, and invalid UTF-8 is
+// no exception.
+bool AppendString(std::string& out, std::string_view text) {
   const auto append_escaped = [&out](std::string_view run) {
     if (!run.empty()) {
       const std::string quoted = Reply(run).dump(-1, ' ', /*ensure_ascii=*/true);
@@ -28,22 +29,26 @@ void AppendString(std::string& out, std::string_view text) {
     ++start;
   }
   out += text.substr(0, start);
+  bool is_exact = true;
   for (std::size_t at = start; at < text.size();) {
     if (const auto point = TakeCodePoint(text, at); !point || *point == 0x7F) {
       append_escaped(text.substr(start, at - 1 - start));
-      out += point ? "\x7F" : "\\ufffd";
+      out += point ? "\x7F" : R"(\\x)" + text::Hex(text.substr(at - 1, 1));
+      is_exact = is_exact && point.has_value();
       start = at;
     }
   }
   append_escaped(text.substr(start));
   out += '"';
+  return is_exact;
 }
 
 }  // namespace
 
-void AppendJson(std::string& out, const Reply& value) {
+bool AppendJson(std::string& out, const Reply& value) {
+  bool is_exact = true;
   if (value.is_string()) {
-    AppendString(out, value.get_ref<const std::string&>());
+    is_exact = AppendString(out, value.get_ref<const std::string&>());
   } else if (value.is_binary()) {
     out.append(reinterpret_cast<const char*>(value.get_binary().data()), value.get_binary().size());
   } else if (value.is_structured()) {
@@ -51,15 +56,16 @@ void AppendJson(std::string& out, const Reply& value) {
     for (auto member = value.begin(); member != value.end(); ++member) {
       out += member == value.begin() ? "" : ", ";
       if (value.is_object()) {
-        AppendString(out, member.key());
+        is_exact &= AppendString(out, member.key());
         out += ": ";
       }
-      AppendJson(out, *member);
+      is_exact &= AppendJson(out, *member);
     }
     out += value.is_object() ? '}' : ']';
   } else {
     out += value.dump();
   }
+  return is_exact;
 }
 
 }  // namespace firn::node

@@ -14,6 +14,10 @@ using Reply = nlohmann::ordered_json;
 
 // Appends `value` in the protocol's format: ", " and ": " as separators, and non-ASCII characters
 // as \uXXXX. A binary value holds JSON that is already serialized, and is copied unchanged.
-void AppendJson(std::string& out, const Reply& value);
+//
+// Returns false if a string is not UTF-8, which JSON cannot hold. Its invalid bytes are then
+// spelled
+// \xNN, which suits a message but must not pass for data.
+bool AppendJson(std::string& out, const Reply& value);
 
 }  // namespace firn::node

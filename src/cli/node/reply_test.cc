@@ -36,12 +36,13 @@ TEST(AppendJson, EscapesSpecialAndNonAsciiCharacters) {
             R"("\ud83d\ude00\udbff\udfff\ud800\udc00")");
 }
 
-TEST(AppendJson, ReplacesBytesThatAreNotUtf8) {
-  EXPECT_EQ(Serialized("a\xFF"
-                       "b"),
-            R"("a\ufffdb")");
-  EXPECT_EQ(Serialized("\xE2\x82"), R"("\ufffd\ufffd")");
-  EXPECT_EQ(Serialized("\xED\xA0\x80"), R"("\ufffd\ufffd\ufffd")");
+TEST(AppendJson, ReportsBytesThatAreNotUtf8) {
+  std::string out;
+  EXPECT_TRUE(AppendJson(out, {{"a", "\x7F\uFFFD"}}));
+  for (const char* bytes : {"a\xFFz", "\xE2\x82", "\xED\xA0\x80"}) {
+    EXPECT_FALSE(AppendJson(out, {{"a", {bytes, "text"}}, {"b", "text"}}));
+  }
+  EXPECT_EQ(Serialized("a\xFFz"), R"("a\\xffz")");
 }
 
 TEST(AppendJson, PrintsRealsWithAFractionOrExponent) {
