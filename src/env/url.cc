@@ -26,6 +26,23 @@ bool IsMistypedUrl(FileSystem& files, const std::string& location) {
   return (has_secret || has_slashes) && !files.List(location.substr(0, location.find('/')));
 }
 
+// Returns the name of a URL's parameter that follows a path, as in "shop.db?mirror=1s", or "". The
+// text is part of the path instead if a file or directory of that name exists.
+std::string ParameterAfterPath(FileSystem& files, const std::string& path) {
+  for (std::size_t at = path.find('?'); at != std::string::npos; at = path.find('?', at + 1)) {
+    const std::size_t end =
+        path.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-", at + 1);
+    if (end == std::string::npos || end == at + 1 || path[end] != '=') {
+      continue;
+    }
+    if (const auto names = files.List(path.substr(0, path.find('/', end)));
+        !names && names.error().code == ErrorCode::kNotFound) {
+      return path.substr(at + 1, end - at - 1);
+    }
+  }
+  return "";
+}
+
 }  // namespace
 
 std::optional<UrlParts> SplitAtScheme(std::string_view location) {
@@ -48,6 +65,12 @@ Result<void> RequireLocalPath(FileSystem& files, const std::string& location) {
         "starts with firn://, firns:// or firn+unix://, or put ./ before a directory"};
   }
   if (!url) {
+    if (const std::string name = ParameterAfterPath(files, location); !name.empty()) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "?" + name +
+                       "=...: a path takes no parameters, only a URL does: remove them, or " +
+                       "create the directory first if they are part of its name"};
+    }
     return {};
   }
   if (const auto names = files.List(location); names && !names->empty()) {
