@@ -8,6 +8,7 @@
 package firn
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -18,6 +19,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -95,6 +98,29 @@ func (c observedConn) Read(buffer []byte) (int, error) {
 	return n, err
 }
 
+// readPEM returns a file as UTF-8. A byte order mark may name UTF-16, and a bundle that was joined
+// from several files may have a mark before each.
+func readPEM(path string) ([]byte, error) {
+	saved, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), saved)
+	return bytes.ReplaceAll(text, []byte("\ufeff"), nil), err
+}
+
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	certificate, err := readPEM(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := readPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(certificate, key)
+}
+
 // loadTLS reads the URL's files into a copy of base, which may be nil. Each new link calls it, so
 // that renewed certificates need no restart.
 func loadTLS(u *clusterURL, base *tls.Config) (*tls.Config, error) {
@@ -103,7 +129,7 @@ func loadTLS(u *clusterURL, base *tls.Config) (*tls.Config, error) {
 		config = base.Clone()
 	}
 	if u.caFile != "" {
-		authorities, err := os.ReadFile(u.caFile)
+		authorities, err := readPEM(u.caFile)
 		if err != nil {
 			return nil, errorf(ErrInvalid, "cannot read the URL's ca: %v", err)
 		}
@@ -113,7 +139,7 @@ func loadTLS(u *clusterURL, base *tls.Config) (*tls.Config, error) {
 		}
 	}
 	if u.certFile != "" {
-		certificate, err := tls.LoadX509KeyPair(u.certFile, u.keyFile)
+		certificate, err := loadKeyPair(u.certFile, u.keyFile)
 		if err != nil {
 			return nil, errorf(ErrInvalid, "cannot use the URL's cert and key: %v", err)
 		}

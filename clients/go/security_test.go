@@ -12,6 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+
 	"firn.example/firn"
 	"firn.example/firn/firntest"
 )
@@ -60,6 +63,23 @@ func TestOpenSaysWhatIsWrongWithTheSchemeOrPort(t *testing.T) {
 		} else {
 			t.Log(err)
 		}
+	}
+}
+
+func TestPEMFilesMayHaveAByteOrderMark(t *testing.T) {
+	t.Parallel()
+	address, certs := startWithTLS(t, "--tls-client-certificates", "required")
+	for _, saver := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
+		folder := t.TempDir() + "/"
+		for _, name := range []string{"ca.pem", "node-1.pem", "node-1.key"} {
+			text, err := os.ReadFile(certs + name)
+			must(t, err)
+			saved, err := saver.NewEncoder().Bytes(text)
+			must(t, err)
+			must(t, os.WriteFile(folder+name, saved, 0o600))
+		}
+		url := "firns://" + address + "?ca=" + folder + "ca.pem&cert=" + folder + "node-1.pem&key=" + folder + "node-1.key"
+		must(t, open(t, url).Put(t.Context(), "key", nil))
 	}
 }
 
