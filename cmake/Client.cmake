@@ -42,7 +42,7 @@ function(firn_client_library target name kind)
     OUTPUT_NAME firn_client LINKER_LANGUAGE CXX EXPORT_NAME ${name}
     VERSION ${PROJECT_VERSION} SOVERSION ${FIRN_COMPATIBLE_VERSION})
   target_link_libraries(${target} PRIVATE PkgConfig::nghttp2 PkgConfig::ssl PkgConfig::crypto
-    $<BUILD_INTERFACE:firn_build_flags>)
+    $<$<PLATFORM_ID:Darwin>:iconv> $<BUILD_INTERFACE:firn_build_flags>)
   # The library registers itself when it is loaded, and a program uses none of its symbols.
   target_link_options(${target} INTERFACE LINKER:-u,$<$<PLATFORM_ID:Darwin>:_>firn_client_enable)
 endfunction()

@@ -60,6 +60,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/firn.pc
 # because pkg-config and the build systems that call it reorder words and remove repeated ones.
 if(APPLE)
   set(FIRN_PC_KEEP_CLIENT -Wl,-u,_firn_client_enable)
+  set(FIRN_PC_ICONV " -liconv")  # Other systems have iconv in their C library.
 else()
   string(JOIN , FIRN_PC_KEEP_CLIENT -Wl -u firn_client_enable
     "-L\${libdir}" --push-state --no-as-needed -lfirn_client --pop-state)

@@ -63,7 +63,7 @@ function(firn_s3_library target name kind)
     OUTPUT_NAME firn_s3 LINKER_LANGUAGE CXX EXPORT_NAME ${name}
     VERSION ${PROJECT_VERSION} SOVERSION ${FIRN_COMPATIBLE_VERSION})
   target_link_libraries(${target} PRIVATE PkgConfig::curl PkgConfig::expat ${FIRN_CRYPTO}
-    $<BUILD_INTERFACE:firn_build_flags>)
+    $<$<PLATFORM_ID:Darwin>:iconv> $<BUILD_INTERFACE:firn_build_flags>)
 endfunction()
 
 firn_s3_library(firn_s3_static s3 STATIC)

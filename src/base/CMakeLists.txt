@@ -4,7 +4,7 @@ firn_part(base
     platform.cc printable.cc random.cc result.cc striped_counters.cc write_id.cc write_outcome.cc
     text/ascii.cc text/base64.cc text/byte_size.cc text/hex.cc text/percent.cc text/timestamp.cc
     text/url_secrets.cc
-  LINKS PkgConfig::xxhash Threads::Threads)
+  LINKS PkgConfig::xxhash Threads::Threads $<$<PLATFORM_ID:Darwin>:iconv>)
 target_compile_definitions(firn_base PRIVATE $<$<BOOL:${FIRN_PORTABLE}>:FIRN_PORTABLE>)
 if(FIRN_TESTS)
   firn_test(base_test

@@ -1,57 +1,111 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Undoes what editors and shells add when they save text: a byte order mark, UTF-16 (the default of
-// Windows PowerShell), and line ends.
+// Turns text that a person has saved into UTF-8. A byte order mark names the encoding, such as the
+// UTF-16 of Windows PowerShell. Text without a mark is UTF-8, unless the user names an encoding.
+// Nothing is guessed from the content. Values and binary keys must never pass through here.
+//
+// Everything is inline so that libfirn, which reads no such text, does not link iconv.
 #pragma once
 
+#include <iconv.h>
+
+#include <array>
+#include <cerrno>
 #include <cstddef>
+#include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
-#include "base/text/ascii.h"
+#include "firn/result.h"
 
 namespace firn {
 
 inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
-inline bool HasUtf16Mark(std::string_view bytes) {
-  return bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff");
-}
+struct ByteOrderMark {
+  std::string_view bytes;
+  const char* encoding;  // The name for iconv. Empty for UTF-8, which needs no conversion.
+};
 
-inline void AppendUtf8(std::string& text, char32_t point) {
-  constexpr unsigned kLeads[] = {0, 0xC0, 0xE0, 0xF0};
-  int more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  text += static_cast<char>(kLeads[more] | point >> (6 * more));
-  while (more-- > 0) {
-    text += static_cast<char>(0x80 | (point >> (6 * more) & 0x3F));
-  }
-}
+// UTF-32LE comes before UTF-16LE, whose mark is a prefix of its own.
+inline constexpr ByteOrderMark kByteOrderMarks[] = {{kByteOrderMark, ""},
+                                                    {{"\xff\xfe\0\0", 4}, "UTF-32LE"},
+                                                    {{"\0\0\xfe\xff", 4}, "UTF-32BE"},
+                                                    {"\xff\xfe", "UTF-16LE"},
+                                                    {"\xfe\xff", "UTF-16BE"}};
 
-// Returns the text without its byte order mark, converted to UTF-8 if the mark says UTF-16.
-inline std::string DecodeSavedText(std::string_view bytes) {
-  if (!HasUtf16Mark(bytes)) {
-    return std::string(bytes.substr(bytes.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
-  }
-  const std::size_t high = bytes.front() == '\xfe' ? 0 : 1;
-  const auto unit = [&](std::size_t at) {
-    return static_cast<char32_t>(static_cast<unsigned char>(bytes[at + high]) << 8 |
-                                 static_cast<unsigned char>(bytes[at + 1 - high]));
-  };
-  std::string text;
-  for (std::size_t at = 2; at + 2 <= bytes.size(); at += 2) {
-    char32_t point = unit(at);
-    if ((point & 0xFC00) == 0xD800 && at + 4 <= bytes.size() && (unit(at + 2) & 0xFC00) == 0xDC00) {
-      at += 2;
-      point = 0x10000 + ((point & 0x3FF) << 10 | (unit(at) & 0x3FF));
+// Returns the mark with which `text` starts. Both of its fields are empty if there is none.
+inline ByteOrderMark ByteOrderMarkOf(std::string_view text) {
+  for (const ByteOrderMark& mark : kByteOrderMarks) {
+    if (text.starts_with(mark.bytes)) {
+      return mark;
     }
-    AppendUtf8(text, point);
   }
-  return text;
+  return {"", ""};
 }
 
-// Also removes the line ends that follow a single line. Spaces stay.
-inline std::string DecodeSavedLine(std::string_view bytes) {
-  return std::string(text::TrimRight(DecodeSavedText(bytes), "\r\n"));
+// Converts a stream to UTF-8. Not thread-safe.
+class TextDecoder {
+ public:
+  // Returns nullopt if the system's iconv does not know the encoding.
+  static std::optional<TextDecoder> Open(const std::string& encoding) {
+    iconv_t converter = iconv_open("UTF-8", encoding.c_str());
+    if (converter == reinterpret_cast<iconv_t>(-1)) {
+      return std::nullopt;
+    }
+    return TextDecoder(converter);
+  }
+
+  // Converts whole characters while they fit, and advances both arguments. Returns false if `in`
+  // then starts with bytes that are invalid in the encoding.
+  bool Convert(std::string_view& in, std::span<char>& out) {
+    char* from = const_cast<char*>(in.data());
+    std::size_t from_left = in.size();
+    const bool is_valid = in.empty() || CallIconv(&from, &from_left, out);
+    in.remove_prefix(in.size() - from_left);
+    return is_valid;
+  }
+
+  // Ends the stream. Some encodings hold a letter back until it is clear that no accent follows.
+  void Flush(std::span<char>& out) { CallIconv(nullptr, nullptr, out); }
+
+ private:
+  explicit TextDecoder(iconv_t converter) : converter_(converter, iconv_close) {}
+
+  bool CallIconv(char** from, std::size_t* from_left, std::span<char>& out) {
+    char* to = out.data();
+    std::size_t to_left = out.size();
+    const std::size_t status = iconv(converter_.get(), from, from_left, &to, &to_left);
+    out = out.last(to_left);
+    return status != static_cast<std::size_t>(-1) || errno != EILSEQ;
+  }
+
+  std::unique_ptr<std::remove_pointer_t<iconv_t>, int (*)(iconv_t)> converter_;
+};
+
+// Returns a whole text as UTF-8, without its byte order mark. Text that needs no conversion is not
+// validated. Fails with kInvalidArgument, which quotes `name` but nothing of the text.
+inline Result<std::string> DecodeSavedText(std::string_view bytes, const std::string& name) {
+  const ByteOrderMark mark = ByteOrderMarkOf(bytes);
+  const std::string encoding = mark.encoding;
+  bytes.remove_prefix(mark.bytes.size());
+  if (encoding.empty()) {
+    return std::string(bytes);
+  }
+  std::optional<TextDecoder> decoder = TextDecoder::Open(encoding);
+  std::string text(2 * bytes.size(), '\0');  // Two bytes of UTF-16 become at most three.
+  std::span<char> rest(text);
+  if (!decoder || !decoder->Convert(bytes, rest) || !bytes.empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 name + " has the byte order mark of " + encoding + ", but " +
+                     (decoder ? "is not valid in that encoding" : "iconv lacks that encoding") +
+                     ": save it as UTF-8"};
+  }
+  text.resize(text.size() - rest.size());
+  return text;
 }
 
 }  // namespace firn

@@ -16,7 +16,7 @@
 #include "client/client.h"
 #include "client/http2/http2_transport.h"
 #include "cluster/member/node_proof.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 #include "firn/v1/cluster.pb.h"
 #include "replica/replica.h"
 #include "replica/types/member_addresses.h"
@@ -37,8 +37,7 @@ bool IsUnreachable(rpc::RpcCode code) {
 // Returns the authorities of other servers' client ports. If there are none, the system's apply.
 Result<std::string> AuthoritiesOfServers(const ClusterSettings& config) {
   if (!config.server_authority.empty()) {
-    FIRN_TRY_ASSIGN(const std::string pem,
-                    ReadWholeFile(*PosixFileSystem(), config.server_authority));
+    FIRN_TRY_ASSIGN(const std::string pem, ReadTextFile(config.server_authority));
     return pem + "\n";  // Even an empty file excludes the system's.
   }
   std::string authorities;
@@ -54,7 +53,7 @@ Result<std::string> JoinTokenOf(const ClusterSettings& config) {
   }
   std::string saved = config.join_token;
   if (!config.join_token_file.empty()) {
-    FIRN_TRY_ASSIGN(saved, ReadWholeFile(*PosixFileSystem(), config.join_token_file));
+    FIRN_TRY_ASSIGN(saved, ReadTextFile(config.join_token_file));
   }
   Result<std::string> token = client::ReadToken(saved);
   if (!token) {

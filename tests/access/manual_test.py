@@ -21,7 +21,7 @@ def test_documented_commands_enable_authentication(tmp_path):
                 "until [ -e ready ]; do sleep 0.1; done\n" + "".join(steps))
     script = tmp_path / "commands.sh"
     script.write_text("set -euo pipefail\nip link set lo up\n" + commands +
-                      "\nfirn get other/key && exit 1\nkill $(jobs -p)\n", encoding="utf-8")
+                      "\necho\nfirn get other/key && exit 1\nkill $(jobs -p)\n", encoding="utf-8")
     environment = {name: value for name, value in os.environ.items()
                    if not name.startswith(("FIRN_", "ETCD"))}
     ran = subprocess.run(

@@ -39,12 +39,24 @@ def test_the_advised_flag_changes_only_the_named_keys(user, command, flag, chang
 @follows(*hints("cli/store/batch_lines.cc", "--escaped", "--hex"))
 def test_a_batch_keeps_escapes_and_keys_that_look_like_comments(user):
     user.copy("database", "db")
-    user.run("firn batch --data db", "put a x\\ty\n")
+    assert "--escaped" in user.fail("firn batch --data db", "put a x\\ty\n")
+    user.run("firn batch --data db --escaped", "put a x\\ty\n")
     assert "escape" not in user.run("firn batch --data db --escaped", "put '#b x\\ty\n")
     user.run("firn put --data tags --create '#c' 1")
     user.fail("firn scan --data tags | firn batch --data db")
     user.run("firn scan --data tags --hex | firn batch --data db --hex")
     user.check_database("db", put("a", "x\ty") | put("'#b", "x\ty") | put("#c", "1"))
+
+
+@follows(*hints("cli/commands/batch.cc", "--at-once"))
+def test_a_batch_beyond_the_limits_writes_nothing_until_it_is_split(user):
+    user.serve_sample()
+    keys = [f"k{number}" for number in range(129)]
+    lines = "".join(f"put {key} v\n" for key in keys)
+    flag = re.search(r"--at-once \d+", user.fail("firn batch --etcd", lines))[0]
+    user.check_cluster()
+    user.run(f"firn batch --etcd {flag}", lines)
+    user.check_cluster(etcd_changes={name: row for key in keys for name, row in put(key, "v").items()})
 
 
 @follows(*hints("cli/commands/batch.cc", "firn load"))

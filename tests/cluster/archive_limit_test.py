@@ -85,7 +85,7 @@ def test_an_outage_fails_only_the_reads_and_writes_that_need_cold_data(node, arc
                           failure=[{"request_put": {"key": b"refused"}}])
             assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
             node.put({"blind": "1"})
-            assert node.firn("get", "blind").stdout == "1\n"
+            assert node.firn("get", "blind").stdout == "1"
             until(lambda: fails_cold_reads(node), "the report", node)
             assert not swap.done()
         swap.result()

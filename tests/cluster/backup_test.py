@@ -76,7 +76,7 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
         cluster.nodes.append(other)
         other.start(join=new.client_address)
         await other.ready()
-        assert run("get", "new", "--node", other.client_address).stdout == "value\n"
+        assert run("get", "new", "--node", other.client_address).stdout == "value"
         sample.check_new_cluster(other)
 
 

@@ -317,7 +317,7 @@ def test_a_stale_read_of_a_keyspace_needs_no_leader(tmp_path):
     with cluster_of(2, tmp_path, None) as (first, second):
         first.firn("put", "--keyspace", "a", "--create", "k", "v")
         second.kill()
-        for words, output in ((["get", "k"], "v\n"), (["scan"], "k\tv\n"), (["count"], "1\n")):
+        for words, output in ((["get", "k"], "v"), (["scan"], "k\tv\n"), (["count"], "1\n")):
             assert first.firn(*words, "--keyspace", "a", "--stale", 0).stdout == output
 
 
@@ -330,7 +330,7 @@ def test_a_stopped_nodes_store_is_read_and_never_rewritten(node, tmp_path):
     for directory in (node.data, tmp_path / "restored"):
         store = directory / "store-1"
         assert set(run("dump", "--data", store).stdout.splitlines()) >= set(DUMP.splitlines())
-        assert run("get", "--data", store, "--keyspace", "users", "").stdout == "no name\n"
+        assert run("get", "--data", store, "--keyspace", "users", "").stdout == "no name"
         run("verify", "--data", directory)
         for words in ("compact", "flush", "keyspace drop users --yes", "put k v", "load -", "watch"):
             for path in (directory, store):

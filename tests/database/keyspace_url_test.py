@@ -100,7 +100,7 @@ def test_commands_use_the_keyspace_unless_a_flag_selects_other_keys(node: Node) 
     assert [node.command("get k" + flags) for flags in
             ("", " --keyspace search", " --keyspace other", " --etcd")] == [
                 "default", "search", "other", "etcd"]
-    assert output(f"get k --data {url}") == output("get k") == "search\n"
+    assert output(f"get k --data {url}") == output("get k") == "search"
     assert "search" in output(f"open {url}", given="get k\n")
     assert output("dump") == '{"key":"k","value":"search"}\n'
     assert output("dump --no-keyspaces --no-etcd") == '{"key":"k","value":"default"}\n'

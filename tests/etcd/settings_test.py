@@ -110,7 +110,7 @@ def test_auth_also_protects_the_native_api():
         assert refused.returncode != 0 and "firn etcd token" in refused.stderr
         token = run("etcd", "token", "--user", "root:secret", "--endpoint",
                     server.address).stdout.strip()
-        assert try_run(*get, "--token", token).stdout == "1\n"
+        assert try_run(*get, "--token", token).stdout == "1"
         assert try_run(*get, FIRN_CLIENT_TOKEN=token).stdout == "1\n"
 
 

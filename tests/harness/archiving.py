@@ -80,7 +80,7 @@ class Member(FirnServer):
                                     given=lines).stdout)["revision"]
 
     def delete(self, keys):
-        self.firn("batch", given="".join(f"del {key}\n" for key in keys))
+        self.firn("batch", "--at-once", 10_000, given="".join(f"del {key}\n" for key in keys))
 
     def keys(self):
         scan = self.firn("scan", "--timeout", SECONDS_MAX).stdout

@@ -19,7 +19,7 @@ def expecting_put() -> Iterator[str]:
     with Firn(tick="10ms") as node:
         address = node.addresses["client"]
         yield f"firn://{address}"
-        assert run("get", "--endpoints", address, "user:1").stdout == "Alice\n"
+        assert run("get", "--endpoints", address, "user:1").stdout == "Alice"
 
 
 @contextlib.contextmanager
@@ -34,4 +34,4 @@ def expecting_put_with_tls(folder: pathlib.Path) -> Iterator[str]:
                "&key=certificates/client.key")
         assert run("get", "--endpoints", address, "user:1", FIRN_CLIENT_TLS_CA=str(files / "ca.pem"),
                    FIRN_CLIENT_TLS_CERT=str(files / "client.pem"),
-                   FIRN_CLIENT_TLS_KEY=str(files / "client.key")).stdout == "Alice\n"
+                   FIRN_CLIENT_TLS_KEY=str(files / "client.key")).stdout == "Alice"

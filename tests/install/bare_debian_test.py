@@ -73,7 +73,7 @@ class TestAnImage:
             assert container.stop() == 0, container.log.read_text()
         with self.image.start() as container:
             self.wait_for_health(container)
-            assert self.enter(container, "firn", "get", "user:1") == "Alice\n"
+            assert self.enter(container, "firn", "get", "user:1") == "Alice"
         assert self.image.volumes == ["/var/lib/firn"]
         assert self.image.ports == [7101, 7201, 7301]
 
@@ -156,7 +156,7 @@ class TestInstalled:
         assert (data / "IDENTITY").exists()
         self.reinstall()
         self.systemctl("start", "firn")
-        assert self.run_there("firn", "get", "user:2") == "Bob\n"
+        assert self.run_there("firn", "get", "user:2") == "Bob"
         self.run_there("sh", "-c",
                        "echo firn firn/purge-data boolean false | debconf-set-selections")
         self.remove("purge")
@@ -233,7 +233,7 @@ class TestInstalled:
         self.systemctl("reload", "firn")
         self.systemctl("kill", "--signal=KILL", "firn")
         # The client retries until the service is back.
-        assert self.run_there("firn", "get", "--timeout", "60", "user:1") == "Alice\n"
+        assert self.run_there("firn", "get", "--timeout", "60", "user:1") == "Alice"
         assert self.property("NRestarts") == "1"
         self.systemctl("stop", "firn")
         assert self.property("Result") == "success"

@@ -29,5 +29,5 @@ def test_the_first_command_serves_a_put_and_a_get(tmp_path):
     commands, = re.findall(r"(?s)## Put and get.*?```sh\n(.*?)```", (ROOT / "README.md").read_text())
     with Container(system, "/firn/dev", "run", options=["--kill-signal=SIGINT"]) as container:  # Ctrl-C
         container.run("sh", "-c", "until /firn/build/program/bin/firn members; do :; done")
-        assert container.run("bash", "-ec", f"cd /firn; {commands}").endswith("Alice\n")
+        assert container.run("bash", "-ec", f"cd /firn; {commands}").endswith("Alice")
         assert container.stop() == 0, container.log.read_text()

@@ -187,4 +187,4 @@ def test_upgrade_is_refused_if_it_would_lose_the_quorum(kubernetes):
     kubernetes.release("firn-2")
     kubernetes.follow(INSTALL, "Change a value")
     assert {kubernetes.get(f"pod {pod}")["spec"]["terminationGracePeriodSeconds"] for pod in PODS} == {90}
-    assert kubernetes.run("firn get still") == "serving\n"
+    assert kubernetes.run("firn get still") == "serving"

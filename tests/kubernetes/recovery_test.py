@@ -49,7 +49,7 @@ def test_backup_is_restored_once_although_the_empty_pods_start_first(kubernetes)
     kubernetes.run("firn del --prefix row; firn put mistake yes; pod=firn-0")
 
     assert "maintenance needs bootstrap: false" in kubernetes.refusal(STEPS["Stop the servers"])
-    assert kubernetes.run("firn get mistake") == "yes\n"
+    assert kubernetes.run("firn get mistake") == "yes"
     kubernetes.add_values("bootstrap: false")
     kubernetes.follow(RECOVERY, *STOP)
 

@@ -4,11 +4,11 @@
 
 readonly MACOS_USR=build/roots/macos/usr
 
-# A text stub tells the linker which symbols a library has. They are those of Debian's library.
-write_stub() { # NAME
+# A text stub tells the linker which symbols a library has. By default, they are those of Debian's library.
+write_stub() { # NAME [SYMBOL,...]
   local library symbols
   library=$(gcc "-print-file-name=lib$1.so")
-  symbols=$(nm --dynamic --defined-only --just-symbols --without-symbol-versions "$library" | sed 's/^/_/' | paste -sd,)
+  symbols=${2:-$(nm --dynamic --defined-only --just-symbols --without-symbol-versions "$library" | sed 's/^/_/' | paste -sd,)}
   cat >"$MACOS_USR/lib/lib$1.tbd" <<EOF
 --- !tapi-tbd
 tbd-version: 4
@@ -19,7 +19,7 @@ exports:
     symbols: [ $symbols ]
 ...
 EOF
-  touch --reference="$library" "$MACOS_USR/lib/lib$1.tbd"
+  [ $# -gt 1 ] || touch --reference="$library" "$MACOS_USR/lib/lib$1.tbd"
 }
 
 provide_macos_libraries() { # for the client and libfirn_s3
@@ -28,6 +28,7 @@ provide_macos_libraries() { # for the client and libfirn_s3
   cp -rp /usr/include/{expat.h,expat_external.h,nghttp2,nlohmann,openssl,protozero} "$MACOS_USR/include"
   cp -rp "/usr/include/$(gcc -print-multiarch)"/{curl,openssl} "$MACOS_USR/include"
   cp -rp /usr/share/cmake/nlohmann_json "$MACOS_USR/share/cmake"
+  write_stub iconv _iconv,_iconv_open,_iconv_close
   for package in expat libcurl libnghttp2 libssl libcrypto; do
     write_stub "${package#lib}"
     printf 'Name: %s\nDescription:\nVersion: %s\nLibs: -L/usr/lib -l%s\nCflags: -I/usr/include\n' \

@@ -46,7 +46,7 @@ def test_archive_undo_and_restore(tmp_path: pathlib.Path) -> None:
         shell.follow(UNDO, *repair)
         assert contents(shell.run(DUMP)) == {**before, ("", b"user:2"): (b"Robert", 0)}
         assert shell.run("etcdctl get /app/config").split() == ["/app/config", "blue"]
-        assert follow(shell, RESTORE, "Restore a cluster").endswith("Bob\n")
+        assert follow(shell, RESTORE, "Restore a cluster").endswith("Bob")
         assert contents(shell.run(DUMP)) == {**before, ("", b"user:2"): (b"Bob", 0)}
 
 

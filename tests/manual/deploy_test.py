@@ -105,7 +105,7 @@ def check_new_certificates_serve(shell: Shell, commands: str) -> None:
         for port in (7101, 2379, 7201):
             shell.await_success(f"[[ $(openssl s_client -connect {host}:{port} -cert db1/node.pem "
                                 f'-key db1/node.key) == *"$(<{host}/node.pem)"* ]]')
-        assert shell.run(f"firn get --node {host}:7101 app/failover") == "passed\n"
+        assert shell.run(f"firn get --node {host}:7101 app/failover") == "passed"
 
 
 def test_service_keeps_its_data_in_a_new_directory(shell: Shell) -> None:
@@ -122,7 +122,7 @@ def test_service_keeps_its_data_in_a_new_directory(shell: Shell) -> None:
     assert shell.run("on db1 systemd-analyze verify --man=no firn.service") == ""
 
     shell.run(local_server)
-    assert shell.run("firn get --data firn+unix:///run/app/firn.sock greeting") == "hello\n"
+    assert shell.run("firn get --data firn+unix:///run/app/firn.sock greeting") == "hello"
     assert shell.run("ss -Hlnt") == ""
 
 
@@ -131,10 +131,10 @@ def test_containers_serve_and_pass_the_health_check(shell: Shell) -> None:
     shell.run(f"image_environment=({IMAGE['ENV']}) image_command=({shlex.join(command)})")
     shell.follow(CLUSTER, "Create certificates")
     one_node, three_nodes, check = sections("server/container.md").values()
-    assert shell.run(one_node).endswith("hello\n")
+    assert shell.run(one_node).endswith("hello")
     shell.run(three_nodes)
     shell.await_success(THREE_VOTERS.format(firn="docker exec db1 firn"))
-    assert shell.run(check).endswith("hello\n")
+    assert shell.run(check).endswith("hello")
     shell.run("endpoints=db1:7101")
     connect_as_root(shell)
     shell.run(CREATE_USERS)

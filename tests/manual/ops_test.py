@@ -260,7 +260,7 @@ def test_encrypted_backup_restores_only_whole_and_with_its_key(hosts: Hosts) -> 
     hosts.fail(restore.replace(backup.name, "truncated"))
     hosts.run(restore + "rm -r /var/lib/firn; mv decrypted /var/lib/firn;"
                         "chown -R firn: /var/lib/firn; systemctl start firn")
-    assert hosts.run("firn get secret") == f"{secret}\n"
+    assert hosts.run("firn get secret") == secret
 
 
 def test_deleted_value_remains_where_the_encryption_page_says(hosts: Hosts) -> None:

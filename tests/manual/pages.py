@@ -23,6 +23,12 @@ DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 BLOCK_SECONDS_MAX = 300
 SUCCEEDED = "the-command-succeeded"
 HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)|^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+GET = re.compile(r"^firn get (?!.*(?:--raw|--json|[|>]))[^#\n]*?(?= +#|$)", re.MULTILINE)
+
+
+def as_on_terminal(commands: str) -> str:
+    """Adds the line end that `firn get` prints for a reader. A Shell's output goes to a file."""
+    return GET.sub(r"\g<0>; echo", commands)
 
 
 def sections(page: str) -> dict[str, str]:
@@ -33,7 +39,7 @@ def sections(page: str) -> dict[str, str]:
         assert heading not in found or not heading, f"{page} repeats the heading {heading}"
         current = heading or current
         if language == "sh":
-            found[current] = found.get(current, "") + commands
+            found[current] = found.get(current, "") + as_on_terminal(commands)
     assert found, f"{page} has no sh blocks"
     return found
 

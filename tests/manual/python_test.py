@@ -94,7 +94,7 @@ def test_threaded_worker_counts_every_visit_and_survives_a_reload(web: Shell) ->
 def test_workers_count_every_visit_through_a_server(web: Shell) -> None:
     assert web.follow(PYTHON, "Several workers and a server") == "visit 1\n"
     check_concurrent_visits(8001)
-    assert web.run("firn get visits") == f"{VISITS}\n"
+    assert web.run("firn get visits") == str(VISITS)
     log = web.run("kill $!; wait $!; cat shared.log")
     assert log.count("Booting worker") == 4 and "Traceback" not in log
 

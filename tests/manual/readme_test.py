@@ -35,7 +35,7 @@ def test_program_runs_on_a_cluster_with_one_changed_string(tmp_path):
     with running_cluster() as cluster:
         endpoints = ",".join(cluster.endpoints)
         check_program(EXAMPLE.replace(path, url.replace("db1,db2,db3", endpoints)), tmp_path)
-        assert run("get", "--endpoints", endpoints, "user:2").stdout == "Bob\n"
+        assert run("get", "--endpoints", endpoints, "user:2").stdout == "Bob"
 
 
 def test_get_prints_what_was_put(tmp_path):

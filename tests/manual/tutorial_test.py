@@ -5,7 +5,7 @@ import pathlib
 import re
 from collections.abc import Callable, Iterator
 
-from pages import BLOCK_SECONDS_MAX, DOCS, HEADING_OR_BLOCK, Shell
+from pages import BLOCK_SECONDS_MAX, DOCS, HEADING_OR_BLOCK, Shell, as_on_terminal
 from waiting import until
 
 PAGE = (DOCS / "tutorial.md").read_text("utf-8")
@@ -18,7 +18,7 @@ def steps() -> Iterator[tuple[str, str]]:
     blocks = HEADING_OR_BLOCK.findall(PAGE)
     for (_, language, commands), (_, following, text) in itertools.pairwise([*blocks, ("", "", "")]):
         if language == "sh":
-            yield commands, text if following == "text" else ""
+            yield as_on_terminal(commands), text if following == "text" else ""
 
 
 def pattern_of(shown: str) -> str:

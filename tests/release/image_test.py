@@ -78,7 +78,7 @@ def test_it_serves_as_a_user_keeps_its_data_and_stops_gracefully(image):
         assert container.stop() == 0, container.log.read_text()
     with image.start() as container:
         image.await_health(container)
-        assert image.enter(container, "firn", "get", "user:1").stdout == "Alice\n"
+        assert image.enter(container, "firn", "get", "user:1").stdout == "Alice"
 
 
 @pytest.mark.parametrize("has_locale", [True, False])
@@ -98,7 +98,7 @@ def test_the_shell_keeps_what_is_typed(image, has_locale):
                 until(lambda: not termios.tcgetattr(terminal)[3] & termios.ICANON, "the line editor")
             os.write(terminal, typed.encode())
         assert shell.wait(60) == 0
-    assert run(*firn, "get", "--data", "/tmp/db", "café", env={}) == "日本\n"
+    assert run(*firn, "get", "--data", "/tmp/db", "café", env={}) == "日本"
 
 
 def test_it_knows_time_zones(image):

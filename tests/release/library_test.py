@@ -71,6 +71,6 @@ def test_debians_packages_install(bare, tmp_path):
     user = User(bare(DEBIAN_12).copy(tmp_path / "system"), "ca-certificates", "g++", "pkg-config")
     shutil.copy(CONSUMER / "main.c", user.folder)
     user.system.install(*(f"/project/release/{file.name}" for file in user.folder.glob("release/*.deb")))
-    assert user.shell("firn put --data db --create k hello; firn get --data db k").endswith("hello\n")
+    assert user.shell("firn put --data db --create k hello; firn get --data db k").endswith("hello")
     with node_url.expecting_put() as url:
         user.shell(f"gcc main.c $(pkg-config --cflags --libs firn-client); ./a.out {url}")

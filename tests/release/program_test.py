@@ -77,4 +77,4 @@ def test_the_file_runs_alone_with_the_oldest_glibc(tmp_path):
         "--wildcards", "*/bin/firn")
     system = BareDebian(root)
     system.run("/firn", "put", "--data", "/db", "--create", "greeting", "hello")
-    assert system.run("/firn", "get", "--data", "/db", "greeting") == "hello\n"
+    assert system.run("/firn", "get", "--data", "/db", "greeting") == "hello"

@@ -27,6 +27,7 @@ firn_python_test(smoke.load quick PYTEST load_test.py -k "not memory_does and no
 firn_python_test(smoke.load.long extended PYTEST load_test.py -k "memory_does or midway")
 firn_python_test(smoke.load_advice quick PYTEST load_advice_test.py)
 firn_python_test(smoke.input quick PYTEST input_test.py)
+firn_python_test(smoke.saved_text quick PYTEST saved_text_test.py)
 firn_python_test(smoke.exports full PYTEST exports_test.py)
 firn_python_test(smoke.foreign_paths quick PYTEST foreign_paths_test.py -k "rocksdb or not refuse")
 firn_python_test(smoke.foreign_paths.all slow PYTEST foreign_paths_test.py -k refuse)

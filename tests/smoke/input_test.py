@@ -25,12 +25,13 @@ def _in_folder_with_database(tmp_path, monkeypatch):
     run("put", "user:1", "Ann", "--create", *DATA)
 
 
-def test_empty_input_gets_a_warning_that_an_empty_argument_ends():
+def test_a_failed_producer_erases_nothing():
     pathlib.Path("empty").touch()
     for source, name in (((), "standard input"), (("--file", "empty"), "empty")):
-        assert re.search(f"warning: {name} was empty.*''", run("put", "k", *source, *DATA).stderr)
+        assert re.search(f"{name} is empty.*''", run("put", "user:1", *source, *DATA, exit_code=2).stderr)
+    assert run("get", "user:1", *DATA).stdout == "Ann"
     assert run("put", "k", *DATA, given="\n").stderr == run("put", "k", "", *DATA).stderr == ""
-    assert run("get", "k", "--raw", *DATA).stdout == ""
+    assert run("get", "k", *DATA).stdout == ""
     for shell in ("shell", "open"):
         assert "standard input was empty" in run(shell, *DATA).stderr
         assert run(shell, *DATA, given="\n").stderr == ""
@@ -99,22 +100,65 @@ def test_flags_settings_and_files_share_one_grammar_for_sizes():
         run("load", "-", "--memory", size, *DATA, given="[]")
 
 
-def test_get_hints_at_raw_only_if_a_person_pipes_an_escaped_value():
-    def said_on_terminal(*words):
-        screen, terminal = pty.openpty()
-        with open(screen, "rb", buffering=0) as shown, open(terminal, "wb", buffering=0) as errors:
-            subprocess.run([PROGRAM, "get", *words, *DATA], stdout=subprocess.PIPE, stderr=errors,
-                           env=clean_environment(), check=True)
-            errors.write(b"end\n")
-            return shown.readline()
+@pytest.mark.parametrize("value", [b"a", b"a\n", b"a\r\n\n", rb'{"city":"K\u00f6ln"}', bytes(range(256)),
+                                   "a".encode("utf-8-sig"), "a".encode("utf-16")])
+def test_put_stores_what_get_writes_into_a_pipe_or_file(value):
+    run("put", "--hex", "61", value.hex(), *DATA)
+    script = ('"$0" get a --data db > saved; "$0" put b --file saved --data db;'
+              '"$0" get a --data db | "$0" put c --data db')
+    subprocess.run(["sh", "-ec", script, PROGRAM], env=clean_environment(), check=True)
+    assert pathlib.Path("saved").read_bytes() == value
+    for key in ("62", "63"):
+        assert run("get", "--hex", key, *DATA).stdout == value.hex() + "\n"
 
-    value = json.dumps({"name": '"Bud"'})
-    run("put", "k", value, *DATA)
-    assert b"add --raw" in said_on_terminal("k")
-    assert run("get", "k", "--raw", *DATA).stdout == value
-    for words in ("user:1", "k --raw", "k --json", "k --escaped"):
-        assert said_on_terminal(*words.split()) == b"end\r\n"
-    assert run("get", "k", *DATA).stderr == ""
+
+def test_a_terminal_gets_one_escaped_line():
+    run("put", "k", "a\\b\x1b[2J\n", *DATA)
+    screen, terminal = pty.openpty()
+    with open(screen, "rb", buffering=0) as shown, open(terminal, "wb", buffering=0) as output:
+        subprocess.run([PROGRAM, "get", "k", *DATA], stdout=output, env=clean_environment(), check=True)
+        assert shown.readline() == rb"a\\b\x1b[2J\x0a" + b"\r\n"
+
+
+def test_a_batch_applies_all_lines_or_none():
+    lines = "".join(f"put row:{number} x\n" for number in range(10_001))
+    for last, flags in (("ptu a b", ()), ("ptu a b", ("--at-once", 2)), (r"put a C:\temp", ()),
+                        (f"put {'k' * 70_000} x", ())):
+        run("batch", *flags, *DATA, given=lines + last, exit_code=2)
+        assert run("count", *DATA).stdout == "1\n"
+    run("batch", "--data", "new", "--create", given="ptu a b", exit_code=2)
+    assert not os.path.exists("new")
+    assert run("batch", *DATA, given=lines).stdout.startswith("10001 operations, ")
+    assert run("batch", "--at-once", 5000, *DATA, given=lines).stdout.startswith("10001 operations in 3 batches")
+
+
+def test_a_parameter_of_a_url_creates_no_directory():
+    for path in ("db?mirror=1s", "new?token=secret", "db?ca=certs/ca.pem"):
+        for words in ("put k v --create --data", "get k --data", "open --create", "load - --data", "node --data",
+                      "serve --data", "flush --data db --archive"):
+            refused = try_run(*words.split(), path, given='{"key":"k","value":"v"}\n')
+            assert refused.returncode != 0 and "a path takes no parameters" in refused.stderr, words
+            assert "secret" not in refused.stderr
+    assert os.listdir() == ["db"]
+    os.rename("db", "db?mirror=1s")
+    assert run("get", "user:1", "--data", "db?mirror=1s").stdout == "Ann"
+    os.mkdir("a?b=c")
+    for path in ("a?b=c/db", "why?"):
+        run("put", "k", "v", "--create", "--data", path)
+
+
+def test_node_replaces_no_bytes():
+    run("put", "--escaped", "binary", r"a\xff", *DATA)
+    run("put", "--escaped", r"x\xff", "text", *DATA)
+    bodies = [{"type": "init", "node_id": "n", "node_ids": ["n"]}, {"type": "memtable_get", "key": "binary"},
+              {"type": "lsm_read", "key": "binary"}, {"type": "memtable_scan", "end": "c"},
+              {"type": "memtable_scan", "start": "x"}, {"type": "memtable_get", "key": "user:1"}]
+    lines = "".join(json.dumps({"src": "c", "body": {**body, "msg_id": 1}}) + "\n" for body in bodies)
+    replies = [json.loads(line)["body"] for line in run("node", *DATA, given=lines).stdout.splitlines()]
+    assert [reply["msg_id"] for reply in replies] == list(range(len(bodies)))
+    for reply in replies[1:-1]:
+        assert reply["code"] == 10 and "not UTF-8" in reply["text"]
+    assert replies[-1]["value"] == "Ann"
 
 
 def test_the_copy_that_serve_advises_keeps_keyspaces_and_their_options():

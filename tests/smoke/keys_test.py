@@ -62,7 +62,7 @@ def test_every_store_behaves_alike(store):
     assert store("put", "u:1", "Alice") == "revision N\n"
     assert store("batch", lines="put u:2 x\nput u:2 B\\xff\nput u\\xff z\nput v 1\nput w 2\ndel w\n") \
         == "6 operations, revision N\n"
-    assert store("get", "u:2") == "B\\xff\n"
+    assert store("get", "u:2", "--escaped") == "B\\xff\n"
     assert store("get", "--json", "w", exit_code=1) == '{"found":false}\n'
     assert store("scan") == "u:1\tAlice\nu:2\tB\\xff\nu\\xff\tz\nv\t1\n"
     assert store("scan", "u:2", "v", "--reverse", "--keys-only") == "u\\xff\nu:2\n"
@@ -85,7 +85,7 @@ def test_every_store_behaves_alike(store):
 
 def test_many_keys_are_scanned_in_both_directions_from_one_snapshot(store):
     lines = [f"k{i:05}\t{'v' * 99}\n" for i in range(12_000)]
-    store("batch", lines="".join(lines))
+    store("batch", "--at-once", 128 if "etcd" in store.kind else 10_000, lines="".join(lines))
     assert store("scan", "--reverse") == "".join(reversed(lines))
     assert store("scan", "--reverse", "--limit", "300") == "".join(lines[:-301:-1])
     assert store("scan", "--limit", "10001") == "".join(lines[:10_001])

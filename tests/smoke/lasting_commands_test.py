@@ -29,7 +29,7 @@ def test_a_password_renews_the_token():
         address = node.addresses["client"]
         rows = "".join(f"put row{number:05} {os.urandom(200).hex()}\n" for number in range(6_000))
         for api in APIS:
-            run("batch", *api, "--endpoints", address, *PATIENT, given=rows)
+            run("batch", "--at-once=128", *api, "--endpoints", address, *PATIENT, given=rows)
         for line in ("flush --keep-changes 1h", "user add root", "user grant root root", "auth enable"):
             run(*line.split(), "--endpoints", address, *PATIENT, given="pw\n")
         url = ("--endpoints", f"firn://root:pw@{address}", *PATIENT)

@@ -233,4 +233,4 @@ def test_serve_names_the_way_to_copy_an_embedded_database(node):
     said = run("serve", "--data", "db", "--listen", "127.0.0.1:0", exit_code=1).stderr
     assert "'firn dump --data db | firn load - --endpoints ADDRESS'" in said
     run("load", "-", "--endpoints", node.url, given=run("dump", "--data", "db").stdout)
-    assert run("get", "embedded", "--endpoints", node.url).stdout == "1\n"
+    assert run("get", "embedded", "--endpoints", node.url).stdout == "1"

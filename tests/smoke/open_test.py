@@ -47,7 +47,7 @@ def test_runs_commands_from_a_pipe(database):
             or re.search(r"L1_\d+\.sst +\d.* +2 +a key +user:1", done.stdout)), done.stdout
     again = try_run("open", database, "--read-only", given="get 'x'\nget user:1\nput a b\n")
     assert (again.returncode, again.stdout) == (1, "Alice \"A.\" Brown\n")
-    assert len(again.stderr.splitlines()) == 3, again.stderr
+    assert len(again.stderr.splitlines()) == 2, again.stderr
 
 
 def test_a_pipe_gets_every_key_even_if_it_is_non_blocking(database):
@@ -63,11 +63,11 @@ def test_a_pipe_gets_every_key_even_if_it_is_non_blocking(database):
         assert (len(output.readlines()), shell.wait()) == (300, 0)
 
 
-def test_text_is_not_changed_in_silence(database):
-    done = try_run("open", database, "--create", given="\ufeffput a 1\r\nget a\r\n")
-    assert (done.stdout, done.stderr) == ("1\n", "")
-    done = try_run("open", database, given='put a C:\\new\nput b c="d"e\n')
-    assert re.search(r"\\n is read as an escape.*\n.*quotes within a word", done.stderr)
+def test_an_escape_that_may_be_text_is_refused_unless_it_is_confirmed(database):
+    for word in (r"C:\new", r"'C:\new'", r'"C:\new"'):
+        done = run("open", database, "--create", given=f"put a {word}\nscan\n", exit_code=1)
+        assert done.stdout == "" and r"write \\ for a backslash, or \x0a" in done.stderr
+    assert run("shell", database, "--escaped", given="put a x\\ny\nget a\n").stdout == "x\\x0ay\n"
 
 
 def stored_by(database, line):
@@ -82,22 +82,23 @@ def test_json_is_stored_as_typed(database):
                  r'{"path":"C:\\new","say":"\"}\" \u00e9\n"}', """{"n":"the dogs' bone's"}"""):
         assert stored_by(database, f"put u {text}") == ({"u": text}, "")
         assert stored_by(database, f"""put "a b" '{text}'""") == ({"a b": text}, "")
-    assert stored_by(database, r"put 'a b' 'C:\Program Files'") == ({"a b": r"C:\Program Files"}, "")
+        assert stored_by(database, f"""put 'a b' "{text}" """) == ({"a b": text}, "")
     cut = try_run("open", database, given='put u {"a":"b"\nget u\n')
     assert "JSON does not end" in cut.stderr and cut.stdout == ""
 
 
-def test_plain_words_keep_their_meaning(database):
-    for line, entry in {r'put u "{\"a\": 1}"': {"u": '{"a": 1}'}, "put [a b]": {"[a": "b]"},
-                        r"put u {\"a\":\x31}": {"u": '{"a":1}'}, "put O'Neil it's": {"O'Neil": "it's"},
-                        'put "a b" "\'c d\'"': {"a b": "'c d'"}}.items():
-        assert stored_by(database, line) == (entry, "")
-    stored, said = stored_by(database, r'put u {\"a\":\"x\ny\"}')
-    assert stored == {"u": '{"a":"x\ny"}'} and "read as an escape" in said
-    assert run("open", database, given="put 'a b' 1\nscan 'a b'\n").stdout.split() == ["a", "b", "1"]
-    for line, entry in {"put u 'x'": {"u": "'x'"}, "put 'a b'": {"'a": "b'"}}.items():
-        stored, said = stored_by(database, line)
-        assert stored == entry and "single quotes are part of the text" in said
+@pytest.mark.parametrize("quotes", ["'\"", "\"'"])
+def test_both_kinds_of_quotes_mean_the_same(database, quotes):
+    def spelled(text):
+        """Q is the quote under test, and O the other one."""
+        return text.replace("Q", quotes[0]).replace("O", quotes[1])
+
+    for line, key, value in (("QaQ QxQ", "a", "x"), ("Qa bQ QQ", "a b", ""), ("aQb c=QdQe", "aQb", "c=QdQe"),
+                             ("k QOc dOQ", "k", "Oc dO"), (r"\Qk Qa\Q b\\\x31Q", "Qk", "aQ b\\1"),
+                             (r"k Q{\Qa\Q: 1}Q", "k", "{QaQ: 1}"), (r"k {\Qa\Q:\x31}", "k", "{QaQ:1}")):
+        assert stored_by(database, spelled(f"put {line}")) == ({spelled(key): spelled(value)}, "")
+    for line in ("put k Qa", "put k QaQb", "put k QaO"):
+        assert "unterminated quote" in run("open", database, given=spelled(line), exit_code=1).stderr
 
 
 def test_reports_and_skips_invalid_commands(database):

@@ -99,7 +99,7 @@ def test_a_piped_backup_restores_and_its_summary_goes_to_standard_error() -> Non
     done = backup("/dev/fd/1", "--json")
     assert json.loads(done.stderr)["size_bytes"] == len(done.stdout)
     run("restore", "-", "--data", "restored", given=done.stdout)
-    assert run("get", "a", "--data", "restored").stdout == "1\n"
+    assert run("get", "a", "--data", "restored").stdout == "1"
     assert backup("-", "--json").stderr == b""
 
 

@@ -43,7 +43,7 @@ def test_client_tokens(server):
     def get(token):
         return try_run("get", "key", "--endpoints", server.addresses["client"],
                        FIRN_CLIENT_TOKEN=token)
-    assert get(f"\ufeff{server.token}\r\n").stdout == "value\n"
+    assert get(f"\ufeff{server.token}\r").stdout == "value"
     refused = get(f"{server.token}\nmore")
     assert refused.returncode == 2 and server.token not in refused.stderr
 
@@ -57,10 +57,11 @@ def test_join_tokens(server, tmp_path):
         assert joined.addresses["cluster"] == server.addresses["cluster"]
 
 
-def test_certificates_and_keys(tmp_path):
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_certificates_and_keys(tmp_path, encoding):
     run("cert", "dev", "--directory", tmp_path, "--nodes", "1")
     for path in list(tmp_path.iterdir()):
-        path.write_text(path.read_text(), encoding="utf-8-sig", newline="\r\n")
+        path.write_text(path.read_text(), encoding=encoding, newline="\r\n")
     flags = (f"--tls-certificate {tmp_path}/node-1.pem --tls-key {tmp_path}/node-1.key "
              f"--peer-tls-certificate {tmp_path}/node-1.pem --peer-tls-key {tmp_path}/node-1.key "
              f"--peer-tls-ca {tmp_path}/ca.pem --tls-client-ca {tmp_path}/ca.pem "

@@ -47,6 +47,9 @@ pub fn include_folders() -> Result<Vec<PathBuf>> {
 /// Links what a static engine needs, besides the bundled codecs.
 pub fn link() -> Result {
     probe(linked(), true)?;
+    if target("OS") == "macos" && (HAS_CLIENT || HAS_S3) {
+        println!("cargo::rustc-link-lib=dylib=iconv");
+    }
     let default = if target("OS") == "macos" { "c++" } else { "stdc++" };
     let runtime = variable("CXXSTDLIB").unwrap_or(default.into());
     // Such as musl's programs. With -bundle the linker finds the file, and not rustc.

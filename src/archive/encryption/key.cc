@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/stores/small_file.h"
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "base/text/base64.h"
 #include "base/text/hex.h"
+#include "env/text_file.h"
 #include "firn/encryption.h"
 
 namespace firn::encryption {
@@ -20,7 +20,7 @@ namespace {
 std::string KeyCharacters(std::string_view content) {
   std::string characters;
   bool is_comment = false;
-  for (const char c : DecodeSavedText(content)) {
+  for (const char c : content) {
     is_comment = c == '#' || (is_comment && c != '\n' && c != '\r');
     if (!is_comment && !text::Trim({&c, 1}).empty()) {
       characters += c;
@@ -71,12 +71,14 @@ std::string DescribeWrongKey(std::uint64_t needed, const Key& given) {
 }
 
 Result<std::string> ParseKeyFile(std::string_view content) {
-  if (std::optional<std::string> secret = ParseKeyText(content)) {
+  // A raw key may start like a byte order mark, and then need not decode.
+  const Result<std::string> saved = DecodeSavedText(content, "the key");
+  if (std::optional<std::string> secret = ParseKeyText(saved.value_or(""))) {
     return *std::move(secret);
   }
   // 32 characters are a password or half a key. One in 2^32 random keys looks like that.
   const auto is_ascii = [](unsigned char c) { return c < 0x80; };
-  if (content.size() == kSecretBytes && !std::ranges::all_of(DecodeSavedText(content), is_ascii)) {
+  if (content.size() == kSecretBytes && !(saved && std::ranges::all_of(*saved, is_ascii))) {
     return std::string(content);
   }
   return Error{ErrorCode::kInvalidArgument,
@@ -95,7 +97,7 @@ Result<std::string> ReadArchiveKey(const std::string& path) {
   if (path.empty() || path.find('\0') != path.npos) {
     return invalid("the path is empty or has a null byte");
   }
-  const Result<std::string> content = ReadSmallFile(path);
+  const Result<std::string> content = ReadSavedBytes(path);
   if (!content) {
     return invalid(encryption::ParseKeyText(path)
                        ? "cannot open it, and its path looks like a key: save the key in a file"

@@ -9,11 +9,11 @@
 #include "archive/s3/command_output.h"
 #include "archive/s3/xml.h"
 #include "archive/stores/objects.h"
-#include "archive/stores/small_file.h"
 #include "base/check.h"
 #include "base/printable.h"
 #include "base/text/ascii.h"
 #include "base/text/timestamp.h"
+#include "env/text_file.h"
 
 namespace firn::s3 {
 namespace {
@@ -69,7 +69,7 @@ struct WebIdentity {
 // The token file is read for each request, because its owner replaces it.
 Result<Credentials> AssumeRole(const WebIdentity& identity, const std::string& endpoint,
                                HttpClient& http) {
-  const Result<std::string> file = ReadSmallFile(identity.token_file);
+  const Result<std::string> file = ReadTextFile(identity.token_file);
   if (!file) {
     return Error{ErrorCode::kIo, file.error().context};
   }
@@ -118,7 +118,7 @@ Result<Credentials> AskContainerAgent(const std::string& url, const Profile& pro
   std::string token = profile.Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
   if (const std::string path = profile.Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
       !path.empty()) {
-    const Result<std::string> file = ReadSmallFile(path);
+    const Result<std::string> file = ReadTextFile(path);
     if (!file) {
       return Error{ErrorCode::kIo, file.error().context};
     }

@@ -17,6 +17,7 @@
 #include "base/text/ascii.h"
 #include "env/descriptor_table.h"
 #include "env/system_authorities.h"
+#include "env/text_file.h"
 
 namespace firn::s3 {
 namespace {
@@ -109,6 +110,11 @@ class Transfer {
     if (is_tls && !options_.ca_bundle.empty()) {
       Set(CURLOPT_CAINFO, options_.ca_bundle.c_str());
       curl_easy_setopt(curl_, CURLOPT_CAPATH, nullptr);  // Not every TLS library has one.
+      // The text overrides the path. If the file cannot be read, libcurl reports that.
+      if (Result<std::string> pem = ReadTextFile(options_.ca_bundle); pem && !pem->empty()) {
+        curl_blob blob{.data = pem->data(), .len = pem->size(), .flags = CURL_BLOB_COPY};
+        curl_easy_setopt(curl_, CURLOPT_CAINFO_BLOB, &blob);
+      }
     }
   }
 

@@ -6,10 +6,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/stores/small_file.h"
 #include "base/check.h"
 #include "base/printable.h"
+#include "base/saved_text.h"
 #include "base/text/ascii.h"
+#include "env/text_file.h"
 
 #if defined(__APPLE__)
 extern "C" char** environ;  // No header declares it.
@@ -131,11 +132,6 @@ Environment ProcessEnvironment() {
 }
 
 Result<IniFile> ParseIni(std::string_view text) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (text.find('\0') != text.npos) {
-    return Error{ErrorCode::kInvalidArgument, "not UTF-8 text: save it as UTF-8"};
-  }
-  text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
   IniParser parser;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
@@ -154,15 +150,16 @@ Result<IniFile> Profile::Read(std::string_view variable, const std::string& usua
   const std::string named = Variable(variable);
   const std::string path = ExpandHome(named.empty() ? usual_path : named);
   files_.append(files_.empty() ? "" : " or ").append(path);
-  const Result<std::string> text = path.starts_with("~/") ? std::string() : ReadSmallFile(path);
-  if (!text) {
+  const Result<std::string> bytes = path.starts_with("~/") ? std::string() : ReadSavedBytes(path);
+  if (!bytes) {
     // A service often may not enter its home directory, and needs nothing from it.
-    const ErrorCode code = text.error().code;
+    const ErrorCode code = bytes.error().code;
     const bool is_optional =
         code == ErrorCode::kNotFound || (named.empty() && code != ErrorCode::kNoSpace);
-    return is_optional ? Result<IniFile>(IniFile()) : text.error();
+    return is_optional ? Result<IniFile>(IniFile()) : bytes.error();
   }
-  Result<IniFile> file = ParseIni(*text);
+  FIRN_TRY_ASSIGN(const std::string text, DecodeSavedText(*bytes, path));
+  Result<IniFile> file = ParseIni(text);
   if (!file) {
     return Error{file.error().code, path + ": " + file.error().context};
   }

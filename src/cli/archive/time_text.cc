@@ -28,9 +28,10 @@ using text::TimeScanner;
 
 // Removes what copying from a document adds.
 std::string NormalizeTime(std::string_view saved) {
-  std::string text = DecodeSavedText(saved);
+  std::string text(saved);
   constexpr std::pair<std::string_view, std::string_view> kReplacements[] = {
-      {"\xc2\xa0", " "}, {"\xe2\x80\xaf", " "}, {"\t", " "}, {"  ", " "}, {"\xe2\x88\x92", "-"}};
+      {kByteOrderMark, ""}, {"\xc2\xa0", " "}, {"\xe2\x80\xaf", " "},
+      {"\t", " "},          {"  ", " "},       {"\xe2\x88\x92", "-"}};
   for (const auto& [from, to] : kReplacements) {
     for (std::size_t at = 0; (at = text.find(from)) != std::string::npos;) {
       text.replace(at, from.size(), to);

@@ -23,8 +23,8 @@ wrong password delays only the clients that log in as the same user.
 The member that answers a change to users or roles logs it at the level info. A member also logs up
 to 20 logins and 20 denials a second, and its metrics count all of them.
 
-Firn ignores a byte order mark and line ends in a saved secret. Tokens and passwords may be in
-UTF-16, but PEM files may not.)");
+Firn ignores line ends in a saved secret, and reads it as UTF-8 unless a byte order mark names
+UTF-16 or UTF-32.)");
   const ClientRoot parent{auth, root.environment};
   EtcdCommand(parent, "enable", "Require a user for every request", "  firn auth enable\n")
       .RunConnected([](const ClientContext& context, EtcdConnection& etcd) -> Outcome {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn batch` applies lines of operations in atomic batches.
-#include <utility>
+// `firn batch` checks all lines of its input, and then applies them atomically.
+#include <cstdint>
+#include <optional>
+#include <span>
 #include <vector>
 
 #include "base/check.h"
@@ -22,45 +24,50 @@ constexpr const char* kScanIsNoCopy =
 
 // Totals of the batches applied so far.
 struct BatchProgress {
-  std::uint64_t operations = 0;
+  std::size_t operations = 0;
   std::uint64_t batches = 0;
   std::uint64_t revision = 0;
-  std::size_t line = 0;  // The last line applied.
 };
 
-Reply<WriteOutcome> WriteOperations(Store& store, const v1::BatchWriteRequest& batch) {
+// Returns the first operations that fit the limits, and at least one.
+std::vector<StoreEntry> FirstBatch(std::span<const BatchOperation> operations,
+                                   const BatchLimits& limits) {
   std::vector<StoreEntry> entries;
-  for (const v1::Operation& operation : batch.operations()) {
-    entries.push_back(
-        operation.has_put()
-            ? StoreEntry{.key = operation.put().key(), .value = operation.put().value()}
-            : StoreEntry{.key = operation.delete_().key(), .is_delete = true});
-  }
-  return store.Write(entries);
-}
-
-// Input that fits in one batch is read completely before anything is sent.
-Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& lines,
-                    BatchProgress& done) {
-  for (bool has_warned = false;;) {
-    FIRN_TRY_ASSIGN(const v1::BatchWriteRequest batch, lines.Next());
-    if (!lines.warning().empty() && !std::exchange(has_warned, true)) {
-      context.Warn(lines.warning());
-    }
-    if (batch.operations_size() == 0) {
+  std::size_t bytes = 0;
+  for (const BatchOperation& operation : operations) {
+    bytes += operation.key.size() + operation.value.size() + kEntryOverheadBytes;
+    if (!entries.empty() && (entries.size() == limits.entries || bytes > limits.bytes)) {
       break;
     }
-    if (done.batches == 0 && lines.is_scan_output()) {
-      context.Warn(kScanIsNoCopy);
-    }
-    FIRN_TRY_ASSIGN(const WriteOutcome written, WriteOperations(store, batch));
-    done.revision = written.revision;
-    done.operations += static_cast<std::uint64_t>(batch.operations_size());
-    ++done.batches;
-    done.line = lines.line();
+    entries.push_back(
+        {.key = operation.key, .value = operation.value, .is_delete = operation.is_delete});
   }
-  if (done.batches == 0) {
-    return Error{ErrorCode::kInvalidArgument, "the batch is empty; expected 'put KEY VALUE' lines"};
+  return entries;
+}
+
+// Without `at_once`, all operations form one write. Only the store knows whether that is too large,
+// because a server's limits are settings.
+Outcome SendBatches(const ClientContext& context, Store& store,
+                    std::span<const BatchOperation> operations, std::optional<std::size_t> at_once,
+                    BatchProgress& done) {
+  const BatchLimits usual = store.batch_limits();
+  const BatchLimits limits = at_once ? BatchLimits{.entries = *at_once, .bytes = usual.bytes}
+                                     : BatchLimits{.entries = SIZE_MAX, .bytes = SIZE_MAX};
+  while (done.operations < operations.size()) {
+    const std::vector<StoreEntry> batch = FirstBatch(operations.subspan(done.operations), limits);
+    const Reply<WriteOutcome> written = store.Write(batch);
+    if (!written) {
+      client::Failure failure = written.error();
+      if (!at_once && failure.kind == client::FailureKind::kInvalid &&
+          FirstBatch(operations, usual).size() < batch.size()) {
+        failure.context += "; if the input is too large for one atomic write, pass --at-once " +
+                           std::to_string(usual.entries) + " to split it";
+      }
+      return failure;
+    }
+    done.revision = written->revision;
+    done.operations += batch.size();
+    ++done.batches;
   }
   JsonObject json{{"operations", done.operations}, {"revision", done.revision}};
   std::string text = std::to_string(done.operations) + " operations";
@@ -75,12 +82,14 @@ constexpr const char* kBatchHelp =
     R"(  printf 'put a 1\nput b two\\x20words\ndel c\n' | firn batch
   firn batch --file operations.txt
 
-Unlike arguments, the input is escaped text: \\, \xNN, \n, \t, \r and \0 are decoded.
+Unlike arguments, the input is escaped text: \xNN is any byte. Because \\, \n, \t, \r and \0 may be
+meant as text, as in C:\temp, they are refused unless --escaped or --literal says how to read them.
 The output of 'firn scan' is valid input, but it has no expiry times and only one keyspace.
 To copy keys, use 'firn dump' and 'firn load'.
 
-Input that exceeds the default limits of an atomic write is split into several batches. If one of
-them fails, the error names the last line that was applied.
+The command checks every line before it writes, and applies all lines or none. Input that exceeds
+the limits of an atomic write is refused, unless --at-once splits it into several batches. If one of
+those fails, the error names the last line that was applied.
 )";
 
 }  // namespace
@@ -91,27 +100,35 @@ void AddBatchCommand(const ClientRoot& root) {
   const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
   command.argument("--literal").Excludes({"--escaped", "--hex", "--base64"});
   const auto& file = command.Option("--file", "Read this file instead of standard input");
-  const int& size = command.Option(
-      "--at-once", "Operations per atomic batch (128 for etcd); longer input is split", 10'000,
-      InRange(1, 1'000'000));
+  const auto& size = UnsignedOption(command, "--at-once",
+                                    "Split the input into atomic batches of this many operations");
   command.Run([&, command](const ClientContext& context) -> Outcome {
-    FIRN_TRY_ASSIGN(InputLines input, InputLines::Open(file, context.streams.in));
+    if (command.Has("--at-once") && size == 0) {
+      return Error{ErrorCode::kInvalidArgument, "--at-once must be positive"};
+    }
+    const auto at_once = size == 0 ? std::nullopt : std::optional<std::size_t>(size);
+    FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open(file, context.streams.in));
+    const LineFormat format{
+        .notation = context.notation, .is_json = context.is_json, .keeps_backslashes = literal};
+    FIRN_TRY_ASSIGN(const BatchInput input, ReadBatchLines(lines, format));
+    if (input.operations.empty()) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "the batch is empty; expected 'put KEY VALUE' lines"};
+    }
+    if (input.is_scan_output) {
+      context.Warn(kScanIsNoCopy);
+    }
     BatchProgress done;
     const int exit_code = context.Report(command.WithStore(context, [&](Store& store) {
-      const BatchLimits limits = store.batch_limits();
-      BatchLines lines(
-          std::move(input),
-          {.notation = context.notation, .is_json = context.is_json, .keeps_backslashes = literal},
-          {.operations = command.Has("--at-once") ? size : static_cast<int>(limits.entries),
-           .bytes = limits.bytes});
-      return SendBatches(context, store, lines, done);
+      return SendBatches(context, store, input.operations, at_once, done);
     }));
     if (exit_code == kOk || done.batches == 0) {
       return exit_code;
     }
     // Earlier batches stay applied when a later one fails.
     context.Warn("the first " + std::to_string(done.operations) +
-                 " operations were applied, up to line " + std::to_string(done.line));
+                 " operations were applied, up to line " +
+                 std::to_string(input.operations[done.operations - 1].line));
     return kOutcomeUnknown;
   });
 }

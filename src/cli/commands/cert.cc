@@ -23,8 +23,9 @@
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
 #include "cli/common/path_kind.h"
+#include "env/file_system.h"
 #include "env/posix_descriptor.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 #include "net/tls/certificate_authority.h"
 #include "net/tls/certificate_names.h"
 
@@ -37,10 +38,9 @@ Result<net::PemPair> LoadOrCreateCa(const std::string& directory) {
   if (!PathExists(stem + ".pem") && !PathExists(stem + ".key")) {
     return net::MakeCertificateAuthority("firn development authority");
   }
-  const std::shared_ptr<FileSystem> files = PosixFileSystem();
   net::PemPair authority;
-  FIRN_TRY_ASSIGN(authority.certificate, ReadWholeFile(*files, stem + ".pem"));
-  FIRN_TRY_ASSIGN(authority.key, ReadWholeFile(*files, stem + ".key"));
+  FIRN_TRY_ASSIGN(authority.certificate, ReadTextFile(stem + ".pem"));
+  FIRN_TRY_ASSIGN(authority.key, ReadTextFile(stem + ".key"));
   return authority;
 }
 

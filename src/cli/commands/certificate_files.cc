@@ -15,7 +15,7 @@
 #include "base/text/url_secrets.h"
 #include "cli/common/command_output.h"
 #include "cli/common/path_kind.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 #include "net/tls/certificate_summary.h"
 
 namespace firn::cli {
@@ -60,7 +60,7 @@ Result<void> ReplacePair(const CertificatePaths& paths, const net::PemPair& pair
 // A renewal needs no key, so that keys can stay on their machines. But it must not report success
 // for a pair that no node can load, such as one that a crash has left half replaced.
 Result<void> CheckKeptKey(const CertificatePaths& paths, const std::string& pem) {
-  const Result<std::string> key = ReadWholeFile(*PosixFileSystem(), paths.key);
+  const Result<std::string> key = ReadTextFile(paths.key);
   if (key && !key->contains("ENCRYPTED") &&
       !net::KeyMatchesCertificate({.certificate = pem, .key = *key})) {
     return Refused(paths.key + " is not the key of " + paths.certificate +
@@ -110,7 +110,7 @@ Result<CertificatePaths> CertificatePaths::Of(const std::string& name) {
 }
 
 Result<std::string> DescribeCertificates(const std::string& path) {
-  FIRN_TRY_ASSIGN(const std::string pem, ReadWholeFile(*PosixFileSystem(), path));
+  FIRN_TRY_ASSIGN(const std::string pem, ReadTextFile(path));
   FIRN_TRY_ASSIGN(const auto summaries, Summarize(path, pem));
   constexpr std::size_t kHostBytesMax = 255;
   std::string lines;
@@ -149,8 +149,8 @@ Result<AuthorityFiles> AuthorityFiles::Load(const std::string& name) {
                                            ": name yours with --ca, or create one with "
                                            "`firn cert ca`"};
   }
-  FIRN_TRY_ASSIGN(files.pem_, ReadWholeFile(*PosixFileSystem(), files.paths_.certificate));
-  FIRN_TRY_ASSIGN(const std::string key, ReadWholeFile(*PosixFileSystem(), files.paths_.key));
+  FIRN_TRY_ASSIGN(files.pem_, ReadTextFile(files.paths_.certificate));
+  FIRN_TRY_ASSIGN(const std::string key, ReadTextFile(files.paths_.key));
   Result<net::UnlockedAuthority> unlocked = net::UnlockAuthority({files.pem_, key});
   if (!unlocked) {
     return Error{unlocked.error().code, "cannot sign with " + files.paths_.certificate + " and " +
@@ -186,7 +186,7 @@ Result<void> AuthorityFiles::Issue(const CertificatePaths& paths, std::chrono::d
 
 Result<void> AuthorityFiles::Renew(const CertificatePaths& paths,
                                    std::optional<std::chrono::days> lifetime, net::RenewedKey key) {
-  FIRN_TRY_ASSIGN(const std::string pem, ReadWholeFile(*PosixFileSystem(), paths.certificate));
+  FIRN_TRY_ASSIGN(const std::string pem, ReadTextFile(paths.certificate));
   FIRN_TRY_ASSIGN(const auto summaries, Summarize(paths.certificate, pem));
   const net::CertificateSummary& old = summaries.front();
   if (pem.contains("PRIVATE KEY-----")) {
@@ -243,7 +243,7 @@ Result<void> AuthorityFiles::RenewRoot(const CertificatePaths& paths, const std:
                   net::RenewCertificate(authority_.signer, pem, {.hours = lifetime}, key));
   FIRN_TRY(ReplacePair(paths, pair));
   // The command may go on to renew other certificates.
-  FIRN_TRY_ASSIGN(pem_, ReadWholeFile(*PosixFileSystem(), paths_.certificate));
+  FIRN_TRY_ASSIGN(pem_, ReadTextFile(paths_.certificate));
   FIRN_TRY_ASSIGN(authority_, net::UnlockAuthority({pem_, authority_.signer.key}));
   return {};
 }

@@ -82,8 +82,9 @@ class LineCancellation {
 
 class LineEditor {
  public:
-  LineEditor()
-      : is_typed_(isatty(STDIN_FILENO) != 0),
+  explicit LineEditor(InputLines lines)
+      : lines_(std::move(lines)),
+        is_typed_(isatty(STDIN_FILENO) != 0),
         is_terminal_(is_typed_ && isatty(STDOUT_FILENO) != 0),
         edits_(is_terminal_ && ChooseMultibyteLocale()) {
     if (edits_) {
@@ -97,7 +98,7 @@ class LineEditor {
   }
 
   // Returns nullopt at the end of input. A cancelled line is never returned.
-  Result<std::optional<std::string>> Next(const std::string& prompt) const {
+  Result<std::optional<std::string>> Next(const std::string& prompt) {
     std::optional<LineCancellation> cancellation;
     if (is_typed_) {
       cancellation.emplace(edits_);
@@ -107,8 +108,7 @@ class LineEditor {
         std::fputs(prompt.c_str(), stdout);
         std::fflush(stdout);
       }
-      FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open("-", stdin));
-      return lines.Next();
+      return lines_.Next();
     }
     const std::unique_ptr<char, decltype(&std::free)> line(readline(prompt.c_str()), &std::free);
     if (line_is_cancelled != 0) {
@@ -131,6 +131,7 @@ class LineEditor {
   bool is_typed() const { return is_typed_; }
 
  private:
+  InputLines lines_;
   const bool is_typed_;
   const bool is_terminal_;
   const bool edits_;
@@ -139,7 +140,8 @@ class LineEditor {
 
 // Returns kFailed if any command failed. Stops once output is lost, which the caller reports.
 Result<int> RunShell(ShellSession session) {
-  const LineEditor editor;
+  FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open("-", stdin));
+  LineEditor editor(std::move(lines));
   int exit_code = kOk;
   for (bool is_first = true; !session.has_ended && std::ferror(stdout) == 0; is_first = false) {
     FIRN_TRY_ASSIGN(const std::optional<std::string> line, editor.Next(session.Prompt()));
@@ -235,8 +237,8 @@ constexpr const char* kShellHelp =
 Reads one command per line, like 'firn open'. Exits with 1 if any command failed.
 
 In the shell, scan and count take a prefix. A JSON object or array is stored as you type it. Other
-words are escaped text, and need double quotes if they contain a space. Single quotes also work
-around text with a space or a double quote, but become part of any other word.
+words are escaped text, and need single or double quotes around them if they contain a space. Both
+kinds of quotes mean the same, and a quote within a word is text.
 
 On a terminal, the history is kept in ~/.firn_history. Ctrl-C discards the line that you are typing,
 and ends the shell only while a command runs.

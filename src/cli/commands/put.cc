@@ -16,9 +16,11 @@ constexpr const char* kPutHelp =
   firn put --keyspace sessions --create --ttl 10m 7 open
   firn put --hex 00ff 01
 
-The command warns if standard input is empty. To store an empty value, pass '' as VALUE. --ttl
-takes a duration of whole seconds. With --ttl, a key in etcd's API gets a lease of its own, which
-the server may extend to its minimum lifetime.
+Standard input and --file are stored byte for byte, with any final newline. Empty input is refused,
+because a failed command leaves it. To store an empty value, pass '' as VALUE.
+
+--ttl takes a duration of whole seconds. With --ttl, a key in etcd's API gets a lease of its own,
+which the server may extend to its minimum lifetime.
 )";
 
 void AddPutCommand(const ClientRoot& root) {
@@ -36,13 +38,14 @@ void AddPutCommand(const ClientRoot& root) {
     FIRN_TRY_ASSIGN(const std::string value, command.Has("VALUE")
                                                  ? context.Decode(value_text)
                                                  : ReadInput(file, context.streams.in));
+    if (value.empty() && !command.Has("VALUE")) {  // This is what a failed producer leaves.
+      return Error{ErrorCode::kInvalidArgument,
+                   (file.empty() || file == "-" ? "standard input" : file) +
+                       " is empty, so nothing was written; for an empty value, pass '' as VALUE"};
+    }
     return command.WithStore(context, [&](Store& store) -> Outcome {
       const KeyActions actions{context, store};
       FIRN_TRY(actions.Write({.key = key, .value = value}, ttl));
-      if (value.empty() && !command.Has("VALUE")) {  // This is what a failed producer leaves.
-        context.Warn("warning: " + (file.empty() || file == "-" ? "standard input" : file) +
-                     " was empty, so the value is now empty; if you mean that, pass '' as VALUE");
-      }
       return kOk;
     });
   });

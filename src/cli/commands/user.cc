@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/saved_text.h"
+#include "base/text/ascii.h"
 #include "cli/commands/commands.h"
 #include "cli/store/etcd_command.h"
 #include "etcd/rpc.pb.h"
@@ -21,7 +21,8 @@ namespace pb = etcdserverpb;
 Result<std::string> ReadNewPassword(const ClientContext& context, const std::string& user) {
   std::FILE* in = context.streams.in;
   FIRN_TRY_ASSIGN(const std::string typed, ReadPassword("New password for " + user, in));
-  if (::isatty(::fileno(in)) != 0) {
+  const bool is_terminal = ::isatty(::fileno(in)) != 0;
+  if (is_terminal) {
     if (typed.find('\x03') != std::string::npos) {  // Ctrl-C sends no signal at the prompt.
       return Error{ErrorCode::kInvalidArgument, "interrupted"};
     }
@@ -30,10 +31,15 @@ Result<std::string> ReadNewPassword(const ClientContext& context, const std::str
       return Error{ErrorCode::kInvalidArgument, "the passwords differ"};
     }
   }
-  std::string password = DecodeSavedLine(typed);
+  std::string password(text::TrimRight(typed, "\r"));
   if (password.empty()) {
     return Error{ErrorCode::kInvalidArgument,
                  "the password is empty; add a user who has only a certificate with --no-password"};
+  }
+  if (!is_terminal && HasStraySpace(password)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "the password starts or ends with a space; remove the space, or type the password "
+                 "on a terminal if you mean it"};
   }
   return password;
 }

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/check.h"
 #include "base/saved_text.h"
 
 namespace firn::cli {
@@ -59,10 +60,9 @@ Result<InputLines> InputLines::Open(const std::string& path, std::FILE* standard
   return InputLines(path, std::move(file));
 }
 
-Result<std::optional<std::string>> InputLines::Next() {
+Result<std::string> InputLines::ReadLine() {
   std::string line;
-  int byte = 0;
-  while ((byte = ::getc_unlocked(file_.get())) != EOF && byte != '\n') {
+  for (int byte = 0; byte != '\n' && (byte = ::getc_unlocked(file_.get())) != EOF;) {
     line += static_cast<char>(byte);
     if (line.size() > kLineBytesMax) {
       return Error{ErrorCode::kInvalidArgument, name_ + ": line too long"};
@@ -71,18 +71,37 @@ Result<std::optional<std::string>> InputLines::Next() {
   if (std::ferror(file_.get()) != 0) {
     return CannotRead(name_);
   }
-  return byte == EOF && line.empty() ? std::nullopt : std::optional(std::move(line));
+  return line;
 }
 
-Result<std::string_view> StripSavedLine(std::string_view line) {
-  if (HasUtf16Mark(line)) {
-    return Error{ErrorCode::kInvalidArgument, "the text is UTF-16; save it as UTF-8"};
+Result<std::string> InputLines::ReadDecodedLine() {
+  if (!decoded_) {
+    FIRN_TRY_ASSIGN(std::string line, ReadLine());
+    if (!std::exchange(is_at_start_, false) || *ByteOrderMarkOf(line).encoding == '\0') {
+      return line;
+    }
+    FIRN_TRY_ASSIGN(const std::string rest, ReadAll(name_, file_.get()));
+    FIRN_TRY_ASSIGN(std::string text, DecodeSavedText(line + rest, name_));
+    decoded_ = std::move(text);
+  }
+  const std::size_t start = decoded_offset_;
+  const std::size_t end = decoded_->find('\n', start);
+  decoded_offset_ = end == std::string::npos ? decoded_->size() : end + 1;
+  return decoded_->substr(start, decoded_offset_ - start);
+}
+
+Result<std::optional<std::string>> InputLines::Next() {
+  FIRN_TRY_ASSIGN(std::string line, ReadDecodedLine());
+  if (line.empty()) {
+    return std::optional<std::string>();
+  }
+  if (line.ends_with('\n')) {
+    line.pop_back();
   }
   while (line.starts_with(kByteOrderMark)) {  // An empty file may consist of its mark.
-    line.remove_prefix(kByteOrderMark.size());
+    line.erase(0, kByteOrderMark.size());
   }
-  line.remove_suffix(line.ends_with('\r') ? 1 : 0);
-  return line;
+  return std::optional(std::move(line));
 }
 
 }  // namespace firn::cli

@@ -17,30 +17,35 @@ namespace firn::cli {
 // The largest input that fits in one request, allowing for framing.
 inline constexpr std::size_t kInputBytesMax = std::size_t{128} << 20;
 
-// Reads the whole file, or `standard_input` if the path is empty or "-". Fails with kNotFound, kIo,
-// or kInvalidArgument above kInputBytesMax.
+// Reads the bytes of a whole file, or of `standard_input` if the path is empty or "-". Fails with
+// kNotFound, kIo, or kInvalidArgument above kInputBytesMax.
 Result<std::string> ReadInput(const std::string& path, std::FILE* standard_input);
 
-// Streams lines of arbitrary bytes. Not thread-safe.
+// Streams the lines of a text that a person has saved or types. If a byte order mark names another
+// encoding than UTF-8, the whole input is read and decoded first. Not thread-safe.
 class InputLines {
  public:
   // Interprets `path` like ReadInput.
   static Result<InputLines> Open(const std::string& path, std::FILE* standard_input);
 
-  // Returns the next line without its newline, or nullopt at the end. Fails with kIo, or
-  // kInvalidArgument if the line is too long.
+  // Returns the next line without its newline, or nullopt at the end. Drops byte order marks at the
+  // start of a line, where concatenated files have them. Fails with kIo, or kInvalidArgument if the
+  // line is too long or the text cannot be decoded.
   Result<std::optional<std::string>> Next();
 
  private:
   using File = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
   InputLines(std::string name, File file) : name_(std::move(name)), file_(std::move(file)) {}
 
+  // These include the newline, so they are empty only at the end.
+  Result<std::string> ReadLine();
+  Result<std::string> ReadDecodedLine();
+
   std::string name_;
   File file_;
+  bool is_at_start_ = true;
+  std::optional<std::string> decoded_;  // The whole text, if it needed a conversion.
+  std::size_t decoded_offset_ = 0;
 };
-
-// Removes a byte order mark and a final CR, which some editors and shells add. Concatenated files
-// have marks on later lines too. Rejects UTF-16.
-Result<std::string_view> StripSavedLine(std::string_view line);
 
 }  // namespace firn::cli

@@ -21,7 +21,7 @@
 #include "base/text/ascii.h"
 #include "cli/etcd/etcd_flag_table.h"
 #include "cli/etcd/go_flag_values.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 
 namespace firn::cli {
 
@@ -328,7 +328,7 @@ std::string YamlKeyOf(const std::string& flag) {
 }
 
 Result<server::Assignments> ReadYamlFlags(const std::string& path) {
-  FIRN_TRY_ASSIGN(const std::string content, ReadWholeFile(*PosixFileSystem(), path));
+  FIRN_TRY_ASSIGN(const std::string content, ReadTextFile(path));
   yaml_parser_t parser;
   FIRN_CHECK(yaml_parser_initialize(&parser) == 1);
   const std::unique_ptr<yaml_parser_t, void (*)(yaml_parser_t*)> owner(&parser, yaml_parser_delete);

@@ -2,9 +2,13 @@
 #include "cli/store/batch_lines.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
 
@@ -41,82 +45,103 @@ std::string KeyText(Notation notation, std::string_view key) {
   return text;
 }
 
-}  // namespace
+class BatchParser {
+ public:
+  explicit BatchParser(const LineFormat& format) : format_(format) {}
 
-std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
-  if (format.is_json) {
-    JsonObject json;
-    AddBytes(json, "key", entry.key(), format.notation);
-    AddBytes(json, "value", entry.value(), format.notation);
-    return JsonLine(json);
-  }
-  return KeyText(format.notation, entry.key()) + "\t" + Write(format.notation, entry.value()) +
-         "\n";
-}
+  Result<BatchInput> Parse(InputLines& lines) &&;
+
+ private:
+  enum class Kind : std::uint8_t { kUnknown, kOperations, kEntries };
+
+  Result<void> ReadLine(std::string_view line);
+  Result<void> ReadOperation(std::string_view line);
+  Result<void> ReadEntry(std::string_view line);
+  Result<void> ReadJson(std::string_view line);
+  Result<void> SetKind(Kind kind);
+  BatchOperation& Add() { return operations_.emplace_back(BatchOperation{.line = number_}); }
+  Result<std::string> Decode(std::string_view text) const;
+
+  const LineFormat format_;
+  Kind kind_ = Kind::kUnknown;
+  std::size_t number_ = 0;
+  // Comments, or entries whose keys begin with #, with their line numbers.
+  std::vector<std::pair<std::size_t, std::string>> ambiguous_;
+  std::vector<BatchOperation> operations_;
+};
 
 // Literal text cannot represent a newline, so by default it is parsed as escaped text. \xNN is
 // hardly an accident, and neither is \\ in the format of `firn scan`.
-Result<std::string> BatchLines::Decode(std::string_view text) {
+Result<std::string> BatchParser::Decode(std::string_view text) const {
   if (format_.notation != Notation::kLiteral || format_.keeps_backslashes) {
     return Read(format_.notation, text);
   }
   const std::string_view escape = FindEscape(text, kind_ == Kind::kEntries ? "ntr0" : "ntr0\\");
-  if (!escape.empty() && warning_.empty()) {
-    warning_ = "line " + std::to_string(number_) + ": " + std::string(escape) +
-               " is read as an escape; pass --literal to keep backslashes, or --escaped to confirm";
+  if (!escape.empty()) {
+    return BadLine(std::string(escape) +
+                   " may be an escape or text: pass --literal to keep backslashes, or --escaped to "
+                   "decode them");
+  }
+  for (std::size_t at = 0; at < text.size();) {
+    if (!TakeCodePoint(text, at)) {
+      return BadLine(
+          "the text is not UTF-8: save it as UTF-8, or pass --literal to keep its bytes");
+    }
   }
   Result<std::string> bytes = Read(Notation::kEscaped, text);
   return bytes ? std::move(bytes) : BadLine(bytes.error().context + ", or pass --literal");
 }
 
-Result<void> BatchLines::SetKind(Kind kind) {
+Result<void> BatchParser::SetKind(Kind kind) {
   if (kind_ != Kind::kUnknown && kind_ != kind) {
     return BadLine(kind == Kind::kEntries
                        ? "expected 'put KEY VALUE' or 'del KEY'"
                        : "cannot mix operations with 'firn scan' output (KEY, tab, VALUE)");
   }
   kind_ = kind;
-  const std::vector<std::string> ambiguous = std::exchange(ambiguous_, {});
+  const auto ambiguous = std::exchange(ambiguous_, {});
   if (kind == Kind::kEntries) {
-    for (const std::string& line : ambiguous) {
+    const std::size_t current = number_;
+    for (const auto& [number, line] : ambiguous) {
+      number_ = number;
       FIRN_TRY(ReadEntry(line));
     }
+    number_ = current;
   }
   return {};
 }
 
-Result<void> BatchLines::ReadEntry(std::string_view line) {
+Result<void> BatchParser::ReadEntry(std::string_view line) {
   const std::size_t tab = line.find('\t');
-  v1::Operation::PutOperation& put = *Add().mutable_put();
-  FIRN_TRY_ASSIGN(*put.mutable_key(), Decode(line.substr(0, tab)));
-  FIRN_TRY_ASSIGN(*put.mutable_value(), Decode(line.substr(tab + 1)));
+  BatchOperation& put = Add();
+  FIRN_TRY_ASSIGN(put.key, Decode(line.substr(0, tab)));
+  FIRN_TRY_ASSIGN(put.value, Decode(line.substr(tab + 1)));
   return {};
 }
 
-Result<void> BatchLines::ReadJson(std::string_view line) {
+Result<void> BatchParser::ReadJson(std::string_view line) {
   const JsonView json = JsonView::Parse(line);
   if (!json.exists()) {
     return BadLine("invalid JSON");
   }
-  v1::Operation::PutOperation& put = *Add().mutable_put();
-  FIRN_TRY_ASSIGN(*put.mutable_key(), TakeBytes(json, "key", format_.notation));
-  FIRN_TRY_ASSIGN(*put.mutable_value(), TakeBytes(json, "value", format_.notation));
+  BatchOperation& put = Add();
+  FIRN_TRY_ASSIGN(put.key, TakeBytes(json, "key", format_.notation));
+  FIRN_TRY_ASSIGN(put.value, TakeBytes(json, "value", format_.notation));
   return {};
 }
 
 // "put KEY VALUE" or "del KEY".
-Result<void> BatchLines::ReadOperation(std::string_view line) {
+Result<void> BatchParser::ReadOperation(std::string_view line) {
   const std::string_view verb = NextWord(line);
   const std::string_view key = NextWord(line);
   if (!IsOperation(verb) || key.empty()) {
     return BadLine("expected 'put KEY VALUE' or 'del KEY'");
   }
-  v1::Operation& operation = Add();
-  if (verb == "put") {
-    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_key(), Decode(key));
-    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_value(), Decode(NextWord(line)));
-  } else {
-    FIRN_TRY_ASSIGN(*operation.mutable_delete_()->mutable_key(), Decode(key));
+  BatchOperation& operation = Add();
+  operation.is_delete = verb == "del";
+  FIRN_TRY_ASSIGN(operation.key, Decode(key));
+  if (!operation.is_delete) {
+    FIRN_TRY_ASSIGN(operation.value, Decode(NextWord(line)));
   }
   if (!NextWord(line).empty()) {
     return BadLine(format_.keeps_backslashes
@@ -126,8 +151,8 @@ Result<void> BatchLines::ReadOperation(std::string_view line) {
   return {};
 }
 
-Result<void> BatchLines::ReadLine(std::string_view line) {
-  FIRN_TRY_ASSIGN(line, StripSavedLine(line));
+Result<void> BatchParser::ReadLine(std::string_view line) {
+  line.remove_suffix(line.ends_with('\r') ? 1 : 0);
   const std::string_view word = FirstWord(line);
   if (word.empty()) {
     return {};
@@ -137,7 +162,7 @@ Result<void> BatchLines::ReadLine(std::string_view line) {
       return ReadEntry(line);
     }
     if (IsEntry(line) && kind_ == Kind::kUnknown) {
-      ambiguous_.emplace_back(line);
+      ambiguous_.emplace_back(number_, line);
     }
     return {};
   }
@@ -153,42 +178,42 @@ Result<void> BatchLines::ReadLine(std::string_view line) {
   return ReadOperation(line);
 }
 
-Result<bool> BatchLines::ParseNextLine() {
-  FIRN_TRY_ASSIGN(std::optional<std::string> line, lines_.Next());
-  if (!line) {
-    if (!ambiguous_.empty()) {
-      return BadLine("all lines look like comments; for keys that start with #, use --hex");
+Result<BatchInput> BatchParser::Parse(InputLines& lines) && {
+  while (true) {
+    FIRN_TRY_ASSIGN(const std::optional<std::string> line, lines.Next());
+    if (!line) {
+      break;
     }
-    return false;
+    ++number_;
+    if (const Result<void> read = ReadLine(*line); !read) {
+      const bool has_inner_cr = line->find('\r') < line->size() - 1;
+      return Error{read.error().code,
+                   "line " + std::to_string(number_) + ": " + read.error().context +
+                       (has_inner_cr ? "; if lines end in CR alone, save them with LF" : "")};
+    }
   }
-  ++number_;
-  if (const Result<void> read = ReadLine(*line); !read) {
-    const bool has_inner_cr = line->find('\r') < line->size() - 1;
-    return Error{read.error().code,
-                 "line " + std::to_string(number_) + ": " + read.error().context +
-                     (has_inner_cr ? "; if lines end in CR alone, save them with LF" : "")};
+  if (!ambiguous_.empty()) {
+    return BadLine("all lines look like comments; for keys that start with #, use --hex");
   }
-  return true;
+  return BatchInput{.operations = std::move(operations_),
+                    .is_scan_output = kind_ == Kind::kEntries && !format_.keeps_backslashes};
 }
 
-Result<v1::BatchWriteRequest> BatchLines::Next() {
-  constexpr std::size_t kFrameBytes = 8;  // Encoding overhead per operation.
-  v1::BatchWriteRequest batch;
-  std::size_t bytes = 0;
-  while (true) {
-    for (; !pending_.empty(); pending_.pop_front()) {
-      bytes += pending_.front().ByteSizeLong() + kFrameBytes;
-      const bool is_full = batch.operations_size() == limits_.operations || bytes > limits_.bytes;
-      if (is_full && batch.operations_size() > 0) {
-        return batch;
-      }
-      *batch.add_operations() = std::move(pending_.front());
-    }
-    FIRN_TRY_ASSIGN(const bool has_more, ParseNextLine());
-    if (!has_more) {
-      return batch;
-    }
+}  // namespace
+
+std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
+  if (format.is_json) {
+    JsonObject json;
+    AddBytes(json, "key", entry.key(), format.notation);
+    AddBytes(json, "value", entry.value(), format.notation);
+    return JsonLine(json);
   }
+  return KeyText(format.notation, entry.key()) + "\t" + Write(format.notation, entry.value()) +
+         "\n";
+}
+
+Result<BatchInput> ReadBatchLines(InputLines& lines, const LineFormat& format) {
+  return BatchParser(format).Parse(lines);
 }
 
 }  // namespace firn::cli

@@ -5,6 +5,7 @@
 
 #include <map>
 
+#include "base/check.h"
 #include "base/random.h"
 #include "cli/common/input.h"
 
@@ -13,26 +14,17 @@ namespace {
 
 using Entries = std::map<std::string, std::string>;
 
-Result<Entries> ReadBack(std::string text, const LineFormat& format, int operations_max = 10'000) {
+Result<Entries> ReadBack(std::string text, const LineFormat& format) {
   std::FILE* file =
       text.empty() ? std::fopen("/dev/null", "r") : ::fmemopen(text.data(), text.size(), "r");
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> closer(file, std::fclose);
-  BatchLines lines(InputLines::Open("", file).value(), format,
-                   {.operations = operations_max, .bytes = 1'000});
+  InputLines lines = InputLines::Open("", file).value();
+  FIRN_TRY_ASSIGN(const BatchInput input, ReadBatchLines(lines, format));
   Entries entries;
-  while (true) {
-    const Result<v1::BatchWriteRequest> batch = lines.Next();
-    if (!batch) {
-      return batch.error();
-    }
-    if (batch->operations_size() == 0) {
-      return entries;
-    }
-    EXPECT_LE(batch->operations_size(), operations_max);
-    for (const v1::Operation& operation : batch->operations()) {
-      EXPECT_TRUE(entries.emplace(operation.put().key(), operation.put().value()).second);
-    }
+  for (const BatchOperation& operation : input.operations) {
+    EXPECT_TRUE(entries.emplace(operation.key, operation.value).second);
   }
+  return entries;
 }
 
 std::string RandomBytes(Random& random) {
@@ -66,7 +58,7 @@ TEST(BatchLines, RoundTripsScanOutput) {
           entry.set_value(value);
           text += EntryLine(format, entry);
         }
-        const Result<Entries> read = ReadBack(text, format, 3);
+        const Result<Entries> read = ReadBack(text, format);
         ASSERT_TRUE(read) << read.error().Describe() << "\n" << text;
         EXPECT_EQ(*read, entries) << text;
       }
@@ -74,10 +66,14 @@ TEST(BatchLines, RoundTripsScanOutput) {
   }
 }
 
-TEST(BatchLines, AcceptsAnOperationLargerThanABatch) {
-  const std::string large(5'000, 'v');
-  EXPECT_EQ(ReadBack("a\t1\nb\t" + large + "\nc\t3", {}).value(),
-            (Entries{{"a", "1"}, {"b", large}, {"c", "3"}}));
+TEST(BatchLines, RefusesTextWithTwoReadingsUnlessAFlagDecides) {
+  for (const std::string value : {R"(C:\temp)", R"(a\\b)", "Zo\xeb"}) {
+    const std::string text = "put a 1\nput k " + value;
+    EXPECT_TRUE(ReadBack(text, {}).error().context.starts_with("line 2: ")) << value;
+    EXPECT_EQ(ReadBack(text, {.keeps_backslashes = true}).value().at("k"), value);
+  }
+  EXPECT_EQ(ReadBack(R"(put k a\tb)", {.notation = Notation::kEscaped}).value().at("k"), "a\tb");
+  EXPECT_TRUE(ReadBack("#a\t\\n\nb\t1\n", {}).error().context.starts_with("line 1: "));
 }
 
 TEST(BatchLines, HandlesByteOrderMarksAndCrlf) {
@@ -86,8 +82,8 @@ TEST(BatchLines, HandlesByteOrderMarksAndCrlf) {
   EXPECT_EQ(ReadBack("x\t1\r\n\xef\xbb\xbfy\t2\r\n", {}).value(),
             (Entries{{"x", "1"}, {"y", "2"}}));
   EXPECT_TRUE(ReadBack("put a 1\rput b 2\r", {}).error().context.ends_with("save them with LF"));
-  EXPECT_EQ(ReadBack(std::string("\xff\xfep\0u\0t\0", 8), {}).error().context,
-            "line 1: the text is UTF-16; save it as UTF-8");
+  EXPECT_EQ(ReadBack(std::string("\xff\xfep\0u\0t\0 \0k\0 \0\x0a\x01\r\0\n\0", 20), {}).value(),
+            (Entries{{"k", "\u010a"}}));
 }
 
 TEST(BatchLines, DistinguishesKeysFromCommentsByContext) {

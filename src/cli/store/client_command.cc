@@ -33,7 +33,7 @@ namespace {
 using client::FailureKind;
 
 constexpr const char* kNotationHelp = R"(
-Keys and values are taken literally. In the output, \\ is a backslash and \xNN is an arbitrary byte.
+Keys and values are taken literally. In lines of output, \\ is a backslash and \xNN is any byte.
 --escaped accepts these escapes in arguments too; --hex and --base64 apply to arguments and output.
 Put -- before a key or value that looks like an option.
 )";
@@ -148,7 +148,7 @@ constexpr std::array kPemFields = {&client::TlsOptions::authorities,
 
 Result<std::string> ReadPem(const std::string& path, std::FILE* in) {
   FIRN_TRY_ASSIGN(const std::string saved, ReadInput(path, in));
-  std::string pem = DecodeSavedText(saved);
+  FIRN_TRY_ASSIGN(std::string pem, DecodeSavedText(saved, path));
   if (!pem.contains("-----BEGIN ")) {
     return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
   }

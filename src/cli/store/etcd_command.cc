@@ -4,12 +4,14 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <optional>
 
 #include "base/check.h"
 #include "base/saved_text.h"
+#include "base/text/ascii.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
 #include "cli/common/private_files.h"
@@ -17,6 +19,11 @@
 namespace firn::cli {
 
 namespace {
+
+std::string WithoutMarkAndLineEnd(std::string_view line) {
+  line.remove_prefix(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  return std::string(text::TrimRight(line, "\r\n"));
+}
 
 // A CR or byte order mark is usually an editor's addition, but the account may have been created
 // with it, so the exact text gets a second attempt.
@@ -26,19 +33,23 @@ Result<std::unique_ptr<EtcdConnection>> LogInAs(EtcdConnection& etcd, const std:
   FIRN_TRY_ASSIGN(const std::string password, colon == std::string::npos
                                                   ? ReadPassword("Password for " + user, stdin)
                                                   : user.substr(colon + 1));
-  const std::string plain_name = DecodeSavedLine(name);
-  const std::string plain_password = DecodeSavedLine(password);
+  const std::string plain_name = WithoutMarkAndLineEnd(name);
+  const std::string plain_password = WithoutMarkAndLineEnd(password);
   Reply<std::unique_ptr<EtcdConnection>> first = etcd.LogIn(plain_name, plain_password);
   if (first) {
     return std::move(*first);
   }
   if (first.error().kind == client::FailureKind::kInvalid &&
-      (name != plain_name || password != plain_password) && !HasUtf16Mark(password)) {
+      (name != plain_name || password != plain_password)) {
     if (Reply<std::unique_ptr<EtcdConnection>> second = etcd.LogIn(name, password)) {
       return std::move(*second);
     }
   }
-  return AsError(first.error());
+  Error error = AsError(first.error());
+  if (first.error().kind == client::FailureKind::kInvalid && HasStraySpace(plain_password)) {
+    error.context += "; the password starts or ends with a space";
+  }
+  return error;
 }
 
 }  // namespace
@@ -133,6 +144,13 @@ Result<std::string> ReadPassword(const std::string& prompt, std::FILE* in) {
     return Error{ErrorCode::kInvalidArgument, "no password on standard input"};
   }
   return **std::move(password);
+}
+
+bool HasStraySpace(std::string_view password) {
+  constexpr std::string_view kSpaces[] = {" ", "\t", "\u00a0"};
+  return std::ranges::any_of(kSpaces, [password](std::string_view space) {
+    return password.starts_with(space) || password.ends_with(space);
+  });
 }
 
 int PrintAuthChange(const ClientContext& context, const std::string& text) {

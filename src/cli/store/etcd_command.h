@@ -40,6 +40,8 @@ Error AsError(const client::Failure& failure);
 
 // Reads a line of `in`. On a terminal, prompts and disables the echo.
 Result<std::string> ReadPassword(const std::string& prompt, std::FILE* in);
+// Whether the password starts or ends with a space, which an editor does not show.
+bool HasStraySpace(std::string_view password);
 
 // Prints that a change to users or roles is done.
 int PrintAuthChange(const ClientContext& context, const std::string& text);

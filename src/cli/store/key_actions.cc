@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/key_actions.h"
 
-#include <unistd.h>
-
 #include <cstdio>
 #include <utility>
 
@@ -63,13 +61,6 @@ Reply<std::optional<StoredValue>> GetWithExpiry(const KeyActions& actions, std::
     actions.context.Warn("cannot read the key's expiry: " + scanned.error().context);
   }
   return found;
-}
-
-// Whether a person has piped the output into a program, which would not expect escapes. A script
-// has no terminal, so it gets no hint.
-bool IsPipedByHand(const ClientContext& context) {
-  return context.notation == Notation::kLiteral && ::isatty(::fileno(context.streams.out)) == 0 &&
-         ::isatty(::fileno(context.streams.err)) != 0;
 }
 
 void AddLeaseTtl(const KeyActions& actions, JsonObject& json, std::int64_t lease) {
@@ -133,11 +124,7 @@ Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness) const {
   } else if (found && is_raw) {
     context.Print(found->value);
   } else if (found) {
-    const std::string text = context.Encode(found->value);
-    context.Print(text + "\n");
-    if (!is_shell && text != found->value && IsPipedByHand(context)) {
-      context.Warn("the value is printed with escapes; for its exact bytes, add --raw");
-    }
+    context.Print(context.Encode(found->value) + "\n");
   }
   return found.has_value();
 }

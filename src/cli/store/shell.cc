@@ -14,7 +14,6 @@
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/common/blob_file_table.h"
-#include "cli/common/input.h"
 #include "cli/common/json_output.h"
 #include "cli/common/notation.h"
 #include "cli/common/text_table.h"
@@ -284,21 +283,10 @@ Result<const ShellCommand*> TakeShellCommand(Words& words) {
   return command;
 }
 
-bool IsShellCommand(Words words) {
-  if (words.empty()) {
-    return true;
-  }
-  const Result<const ShellCommand*> command = TakeShellCommand(words);
-  return command && ((*command)->name() != "scan" || words.size() < 2 || ParseCount(words[1]));
-}
-
 Outcome RunShellLine(ShellSession& session, std::string_view line) {
-  FIRN_TRY_ASSIGN(line, StripSavedLine(line));
-  FIRN_TRY_ASSIGN(ShellLine split, SplitShellLine(line, IsShellCommand));
-  for (const std::string& warning : split.warnings) {
-    std::fprintf(stderr, "warning: %s\n", warning.c_str());
-  }
-  Words& words = split.words;
+  line.remove_suffix(line.ends_with('\r') ? 1 : 0);
+  FIRN_TRY_ASSIGN(Words words,
+                  SplitShellLine(line, session.context.notation == Notation::kEscaped));
   if (words.empty()) {
     return kOk;
   }

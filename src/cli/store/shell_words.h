@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Splits a line of the shell into words. Plain words are escaped text (cli/common/notation.h), with
-// double quotes around spaces. A line that has no clean reading as plain words may also have
-// verbatim ones: a JSON object or array, or text in single quotes.
+// Splits a line of the shell into words. A word is escaped text (cli/common/notation.h), except
+// that a JSON object or array is taken as typed. Single and double quotes mean the same: a pair
+// around a word lets it contain spaces, and a quote anywhere else is text.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,14 +13,7 @@
 
 namespace firn::cli {
 
-struct ShellLine {
-  std::vector<std::string> words{};
-  std::vector<std::string> warnings{};  // About text that may not be read as it was meant.
-  bool has_lost_quotes = false;         // Within a word, where they may have been meant as text.
-};
-
-// `fits` says whether the words are a command with its arguments.
-Result<ShellLine> SplitShellLine(std::string_view line,
-                                 const std::function<bool(const std::vector<std::string>&)>& fits);
+// Refuses \n, \t, \r and \0, which may be text as in C:\new, unless `has_confirmed_escapes`.
+Result<std::vector<std::string>> SplitShellLine(std::string_view line, bool has_confirmed_escapes);
 
 }  // namespace firn::cli

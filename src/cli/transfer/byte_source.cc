@@ -2,14 +2,12 @@
 #include "cli/transfer/byte_source.h"
 
 #define ZLIB_CONST
-#include <iconv.h>
 #include <zlib.h>
 #include <zstd.h>
 #include <zstd_errors.h>
 
 #include <algorithm>
 #include <bit>
-#include <cerrno>
 #include <cstring>
 #include <memory>
 #include <optional>
@@ -23,8 +21,6 @@
 namespace firn::transfer {
 namespace {
 
-using namespace std::string_view_literals;
-
 constexpr std::size_t kMagicBytes = 16;
 
 class Filter {
@@ -37,6 +33,10 @@ class Filter {
   Result<std::size_t> Read(std::span<char> out) {
     while (!error_) {
       std::span<char> rest = out;
+      if (has_ended_) {
+        Finish(rest);
+        return out.size() - rest.size();
+      }
       const std::size_t unread = unread_.size();
       if (const Result<void> stepped = Step(unread_, rest); !stepped) {
         error_ = stepped.error();
@@ -50,10 +50,8 @@ class Filter {
       std::memmove(buffer_.data(), unread_.data(), unread);
       FIRN_TRY_ASSIGN(const std::size_t count, source_(std::span(buffer_).subspan(unread)));
       unread_ = {buffer_.data(), unread + count};
-      if (count == 0 && unread == 0 && !is_within_frame_) {
-        return std::size_t{0};
-      }
-      if (count == 0) {
+      has_ended_ = count == 0;
+      if (has_ended_ && (unread > 0 || is_within_frame_)) {
         error_ = BadInput("the file is truncated");
       }
     }
@@ -63,6 +61,8 @@ class Filter {
  protected:
   // Converts what it can, and advances both arguments.
   virtual Result<void> Step(std::string_view& in, std::span<char>& out) = 0;
+  // Writes what the filter has held back, and advances `out`.
+  virtual void Finish(std::span<char>& /*out*/) {}
   void SetWithinFrame(bool is_within) { is_within_frame_ = is_within; }
 
  private:
@@ -70,6 +70,7 @@ class Filter {
   std::string buffer_ = std::string(std::size_t{64} << 10, '\0');
   std::string_view unread_ = std::string_view(buffer_).substr(0, 0);
   bool is_within_frame_ = false;
+  bool has_ended_ = false;
   std::optional<Error> error_;
 };
 
@@ -140,28 +141,20 @@ class ZstdFilter final : public Filter {
 
 class EncodingFilter final : public Filter {
  public:
-  EncodingFilter(ByteSource source, iconv_t converter, std::string encoding)
-      : Filter(std::move(source)), converter_(converter), encoding_(std::move(encoding)) {}
-  ~EncodingFilter() override { iconv_close(converter_); }
+  EncodingFilter(ByteSource source, TextDecoder decoder, std::string encoding)
+      : Filter(std::move(source)), decoder_(std::move(decoder)), encoding_(std::move(encoding)) {}
 
  private:
   Result<void> Step(std::string_view& in, std::span<char>& out) override {
-    char* from = const_cast<char*>(in.data());
-    char* to = out.data();
-    std::size_t from_left = in.size();
-    std::size_t to_left = out.size();
-    const bool is_invalid =
-        iconv(converter_, &from, &from_left, &to, &to_left) == static_cast<std::size_t>(-1) &&
-        errno == EILSEQ;
-    in.remove_prefix(in.size() - from_left);
-    out = out.last(to_left);
-    if (is_invalid) {
+    if (!decoder_.Convert(in, out)) {
       return BadInput("the text is not valid " + encoding_ + ": check --encoding");
     }
     return {};
   }
 
-  iconv_t converter_;
+  void Finish(std::span<char>& out) override { decoder_.Flush(out); }
+
+  TextDecoder decoder_;
   const std::string encoding_;
 };
 
@@ -209,20 +202,6 @@ constexpr Magic kForeignFormats[] = {
     {"SQLite format 3", "an SQLite database: export a table as CSV or JSON"},
 };
 
-constexpr Magic kByteOrderMarks[] = {
-    {kByteOrderMark, ""},     {"\xff\xfe\0\0"sv, "UTF-32LE"}, {"\0\0\xfe\xff"sv, "UTF-32BE"},
-    {"\xff\xfe", "UTF-16LE"}, {"\xfe\xff", "UTF-16BE"},
-};
-
-// Without a mark, UTF-16 shows in the zeros between the first letters.
-const char* UnmarkedEncoding(std::string_view magic) {
-  std::string zeros;
-  for (const char byte : magic.substr(0, 4)) {
-    zeros += byte == '\0' ? '0' : 'x';
-  }
-  return zeros == "x0x0" ? "UTF-16LE" : zeros == "0x0x" ? "UTF-16BE" : "";
-}
-
 const Magic* FindMagic(std::span<const Magic> known, std::string_view start) {
   const auto found = std::ranges::find_if(
       known, [start](const Magic& magic) { return start.starts_with(magic.bytes); });
@@ -232,26 +211,17 @@ const Magic* FindMagic(std::span<const Magic> known, std::string_view start) {
 // Leaves out the marks that the converter understands, or rejects by itself.
 std::vector<std::string> MisreadMarks(const std::string& encoding) {
   std::vector<std::string> misread;
-  for (const Magic& mark : kByteOrderMarks) {
-    // A converter for "UTF-16" keeps the byte order of its first input, even after a reset.
-    iconv_t converter = iconv_open("UTF-8", encoding.c_str());
-    if (converter == reinterpret_cast<iconv_t>(-1)) {
-      break;
-    }
-    std::string bytes(mark.bytes);
+  for (const ByteOrderMark& mark : kByteOrderMarks) {
+    // A decoder for "UTF-16" keeps the byte order of its first input, even after a reset.
+    std::optional<TextDecoder> decoder = TextDecoder::Open(encoding);
+    std::string_view bytes = mark.bytes;
     std::string text(4 * bytes.size(), '\0');
-    char* from = bytes.data();
-    char* to = text.data();
-    std::size_t from_left = bytes.size();
-    std::size_t to_left = text.size();
-    const bool is_invalid =
-        iconv(converter, &from, &from_left, &to, &to_left) == static_cast<std::size_t>(-1) &&
-        errno == EILSEQ;
-    text.resize(text.size() - to_left);
-    if (!is_invalid && !text.empty() && !text.starts_with(kByteOrderMark)) {
+    std::span<char> rest(text);
+    const bool is_valid = decoder && decoder->Convert(bytes, rest);
+    text.resize(text.size() - rest.size());
+    if (is_valid && !text.empty() && !text.starts_with(kByteOrderMark)) {
       misread.push_back(std::move(text));
     }
-    iconv_close(converter);
   }
   return misread;
 }
@@ -275,21 +245,21 @@ Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes) {
 
 Result<Utf8Source> AsUtf8(ByteSource source, const std::string& encoding) {
   FIRN_TRY_ASSIGN(const std::string magic, ReadMagic(source));
-  const Magic* mark = FindMagic(kByteOrderMarks, magic);
-  source = AfterMagic(magic, mark != nullptr ? mark->bytes.size() : 0, std::move(source));
-  const std::string from = mark != nullptr    ? mark->meaning
-                           : encoding.empty() ? UnmarkedEncoding(magic)
-                                              : encoding;
+  const ByteOrderMark mark = ByteOrderMarkOf(magic);
+  const bool is_marked = !mark.bytes.empty();
+  source = AfterMagic(magic, mark.bytes.size(), std::move(source));
+  const std::string from = is_marked ? mark.encoding : encoding;
   if (from.empty()) {
-    return Utf8Source{std::move(source), mark != nullptr, {"\xff\xfe", "\xfe\xff"}};
+    return Utf8Source{std::move(source), is_marked, {"\xff\xfe", "\xfe\xff"}};
   }
-  iconv_t converter = iconv_open("UTF-8", from.c_str());
-  if (converter == reinterpret_cast<iconv_t>(-1)) {
+  std::optional<TextDecoder> decoder = TextDecoder::Open(from);
+  if (!decoder) {
     return BadInput("unknown encoding " + Quoted(from) +
-                    ": use a name such as windows-1252, iso-8859-2, shift_jis or gb18030");
+                    ": use a name such as windows-1252, iso-8859-2, cp932 or gb18030");
   }
-  return Utf8Source{SourceOf(std::make_shared<EncodingFilter>(std::move(source), converter, from)),
-                    mark != nullptr, MisreadMarks(from)};
+  return Utf8Source{
+      SourceOf(std::make_shared<EncodingFilter>(std::move(source), *std::move(decoder), from)),
+      is_marked, MisreadMarks(from)};
 }
 
 }  // namespace firn::transfer

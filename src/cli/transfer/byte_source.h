@@ -28,8 +28,8 @@ struct Utf8Source {
   std::vector<std::string> foreign_marks{};
 };
 
-// Converts from the encoding that the first bytes show, or else from `encoding` (a name that iconv
-// knows; empty is UTF-8). Drops a byte order mark. Does not validate input that is in UTF-8
+// Converts from the encoding that a byte order mark names, or else from `encoding` (a name that
+// iconv knows; empty is UTF-8). Drops the mark. Does not validate input that is in UTF-8
 // already. Read at least four bytes at a time.
 Result<Utf8Source> AsUtf8(ByteSource source, const std::string& encoding);
 

@@ -154,7 +154,6 @@ TEST(FileReader, ReadsUtf16AndUtf32) {
   for (const bool is_big_endian : {false, true}) {
     for (const std::string& file :
          {Encoded<char16_t>(u"\ufeffid\tname\r\n1\tZoë 😀\r\n", is_big_endian),
-          Encoded<char16_t>(u"id,name\n1,Zoë 😀\n", is_big_endian),
           Encoded<char16_t>(u"\ufeff{\"id\":1,\"name\":\"Zoë 😀\"}", is_big_endian),
           Encoded<char32_t>(U"\ufeffid;name\n1;Zoë 😀\n", is_big_endian)}) {
       EXPECT_EQ(ListFile(SourceOfBytes(file, 3), kById), "1=Zoë 😀\n");

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/printable.h"
 #include "base/saved_text.h"
 #include "base/text/ascii.h"
@@ -25,7 +26,8 @@ Result<void> CheckMetadata(std::string_view name, std::string_view value) {
 }
 
 Result<std::string> ReadToken(std::string_view saved) {
-  std::string token(text::Trim(DecodeSavedText(saved)));
+  FIRN_TRY_ASSIGN(const std::string decoded, DecodeSavedText(saved, "the token"));
+  std::string token(text::Trim(decoded));
   if (const Result<void> valid = CheckMetadata("token", token); !valid) {
     return Error{ErrorCode::kInvalidArgument,
                  valid.error().context + "; use the output of 'firn etcd token'"};

@@ -31,8 +31,15 @@ TEST(Token, IsRejectedWithoutBeingQuoted) {
   }
 }
 
-TEST(SavedText, ConvertsAllOfUtf16) {
-  EXPECT_EQ(DecodeSavedLine("\xff\xfe\xe9\0\xac\x20\x3d\xd8\x11\xdd \0\r\0\n\0"s), "é€🔑 ");
+TEST(SavedText, IsInTheEncodingOfItsMark) {
+  const auto decode = [](const std::string& bytes) { return DecodeSavedText(bytes, "f"); };
+  EXPECT_EQ(decode("\xff\xfe\xe9\0\xac\x20\x3d\xd8\x11\xdd \0\r\0\n\0"s).value(), "é€🔑 \r\n");
+  EXPECT_EQ(decode("\0\0\xfe\xff\0\0\0\xe9"s).value(), "é");
+  EXPECT_EQ(decode("\xff\xfe"s).value(), "");
+  EXPECT_EQ(decode("x\0y\0"s).value(), "x\0y\0"s);
+  for (const std::string& damaged : {"\xff\xfex\0y"s, "\xff\xfe\x11\xddx\0"s}) {
+    EXPECT_TRUE(decode(damaged).error().context.starts_with("f has the byte order mark of UTF-16"));
+  }
 }
 
 TEST(Metadata, FailsTheCallInsteadOfAborting) {

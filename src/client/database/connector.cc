@@ -11,6 +11,7 @@
 #include "client/database/cluster_connection.h"
 #include "client/http2/http2_transport.h"
 #include "env/posix_file_system.h"
+#include "env/text_file.h"
 #include "firn/c.h"
 
 namespace firn::client {
@@ -21,7 +22,7 @@ Result<std::string> ReadPemFile(const std::string& parameter, const std::string&
   if (path.empty()) {
     return std::string();
   }
-  Result<std::string> pem = ReadWholeFile(*PosixFileSystem(), path);
+  Result<std::string> pem = ReadTextFile(path);
   if (!pem || pem->empty()) {
     return Error{ErrorCode::kInvalidArgument, "cannot read the URL's " + parameter + ": " +
                                                   (pem ? path + " is empty" : pem.error().context) +

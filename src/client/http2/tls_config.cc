@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/text/ascii.h"
 #include "env/system_authorities.h"
+#include "env/text_file.h"
 
 namespace firn::client::http2 {
 
@@ -63,7 +64,8 @@ bool Trust(SSL_CTX* context, const Bio& pem) {
 }
 
 bool TrustFile(SSL_CTX* context, const std::string& path) {
-  return Trust(context, {BIO_new_file(path.c_str(), "re"), BIO_free_all});
+  const Result<std::string> pem = ReadTextFile(path);
+  return pem && Trust(context, BioOf(*pem));
 }
 
 bool TrustDirectory(SSL_CTX* context, const std::string& path) {

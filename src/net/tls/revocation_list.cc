@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 
 namespace firn::net {
 
@@ -19,7 +19,7 @@ std::shared_ptr<const RevocationList> RevocationList::Read(const std::string& pa
   // Never destroyed: OpenSSL may be cleaned up first.
   static auto& parsed = *new std::map<std::string, std::shared_ptr<const RevocationList>>();
   static Mutex mutex;
-  Result<std::string> bytes = ReadWholeFile(*PosixFileSystem(), path);
+  Result<std::string> bytes = ReadTextFile(path);
   if (!bytes || bytes->size() > INT_MAX) {
     return nullptr;
   }

@@ -2,7 +2,7 @@
 #include "net/tls/tls_contents.h"
 
 #include "base/check.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 
 namespace firn::net {
 
@@ -11,7 +11,7 @@ Result<TlsContents> ReadTlsFiles(const TlsFiles& files) {
     if (path.empty()) {
       return std::string();
     }
-    Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
+    Result<std::string> text = ReadTextFile(path);
     if (!text) {
       return Error{ErrorCode::kIo, text.error().context};
     }

@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "base/list_items.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 #include "net/tls/certificate_verifier.h"
 #include "net/tls/openssl.h"
 #include "net/tls/pem_pair.h"
@@ -220,7 +220,7 @@ Result<void> UseContents(SSL_CTX& context, const TlsSetup& setup, const TlsConte
 }
 
 Result<std::string> ReadPem(const std::string& path) {
-  FIRN_TRY_ASSIGN(std::string text, ReadWholeFile(*PosixFileSystem(), path));
+  FIRN_TRY_ASSIGN(std::string text, ReadTextFile(path));
   if (!text.contains("-----BEGIN ")) {
     return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
   }

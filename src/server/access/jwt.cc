@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/text/base64.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 #include "json/json_value.h"
 #include "json/json_view.h"
 #include "net/tls/openssl.h"
@@ -144,7 +144,9 @@ Result<net::openssl::Key> LoadJwtKey(const SignMethod& method, const std::string
   if (path.empty()) {
     return net::openssl::Key();
   }
-  const Result<std::string> bytes = ReadWholeFile(*PosixFileSystem(), path);
+  // An HMAC key is binary.
+  const Result<std::string> bytes =
+      method.key_type == EVP_PKEY_HMAC ? ReadSavedBytes(path) : ReadTextFile(path);
   if (!bytes) {
     return BadTokenSetting("cannot read a key: " + bytes.error().Describe());
   }

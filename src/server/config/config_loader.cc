@@ -10,11 +10,10 @@
 
 #include "base/check.h"
 #include "base/edit_distance.h"
-#include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "base/text/byte_size.h"
 #include "db/option_field.h"
-#include "env/posix_file_system.h"
+#include "env/text_file.h"
 #include "env/url.h"
 #include "firn/limits.h"
 #include "net/endpoint.h"
@@ -160,10 +159,10 @@ Result<void> AssignFile(LoadedConfig& loaded, const std::string& path) {
   const auto error_at = [&path](const toml::source_region& source, const std::string& what) {
     return InvalidConfig(path + " line " + std::to_string(source.begin.line) + ": " + what);
   };
-  FIRN_TRY_ASSIGN(const std::string content, ReadWholeFile(*PosixFileSystem(), path));
+  FIRN_TRY_ASSIGN(const std::string content, ReadTextFile(path));
   toml::table table;
   try {  // The installed library is built to throw.
-    table = toml::parse(DecodeSavedText(content));
+    table = toml::parse(content);
   } catch (const toml::parse_error& error) {
     return error_at(error.source(), std::string(error.description()));
   }
