@@ -18,13 +18,12 @@ WORKDIR /var/lib/firn
 VOLUME /var/lib/firn
 # Clients, peers, and status pages with metrics.
 EXPOSE 7101 7201 7301
-# Every setting of `firn serve`, including certificates, has an environment variable. Restrict
-# access to the ports when you publish them.
+# Every setting of `firn serve`, including certificates, has an environment variable. With these
+# addresses, the node starts only with certificates or with FIRN_INSECURE=true.
 ENV FIRN_DATA=/var/lib/firn \
   FIRN_LISTEN=0.0.0.0:7101 \
   FIRN_PEER_LISTEN=0.0.0.0:7201 \
-  FIRN_HTTP_LISTEN=0.0.0.0:7301 \
-  FIRN_INSECURE=true
+  FIRN_HTTP_LISTEN=0.0.0.0:7301
 
 STOPSIGNAL SIGTERM
 # With TLS, this needs the FIRN_CLIENT_TLS_* variables, and a node certificate that names 127.0.0.1.

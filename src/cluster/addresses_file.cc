@@ -13,6 +13,8 @@ namespace firn::cluster {
 namespace {
 
 constexpr std::string_view kAddressesFileName = "ADDRESSES";
+// Releases up to 0.6.0 ignore this line, and drop it when they start.
+constexpr std::string_view kStrangersLine = "strangers refused\n";
 
 }  // namespace
 
@@ -33,11 +35,18 @@ Result<ServerAddresses> FormerAddresses(const std::string& directory) {
 
 Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses) {
   const std::string path = JoinPath(directory, kAddressesFileName);
-  const std::string text = "client " + addresses.client + "\npeer " + addresses.peer + "\nhttp " +
-                           addresses.http + "\netcd " + addresses.etcd + "\n";
+  const std::string lines = "client " + addresses.client + "\npeer " + addresses.peer + "\nhttp " +
+                            addresses.http + "\netcd " + addresses.etcd + "\n";
+  const std::string text = lines + std::string(kStrangersLine);
   // A restart on a full disk must need no space for this.
-  const Result<std::string> stored = ReadWholeFile(*PosixFileSystem(), path);
-  return stored && *stored == text ? Result<void>() : ReplaceFile(path, text);
+  const std::string stored = ReadWholeFile(*PosixFileSystem(), path).value_or(std::string());
+  const Result<void> written = stored == text ? Result<void>() : ReplaceFile(path, text);
+  return stored == lines ? Result<void>() : written;
+}
+
+bool HasServedStrangers(const std::string& directory) {
+  const auto text = ReadWholeFile(*PosixFileSystem(), JoinPath(directory, kAddressesFileName));
+  return text && text->starts_with("client ") && !text->contains(kStrangersLine);
 }
 
 }  // namespace firn::cluster

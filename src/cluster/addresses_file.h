@@ -14,5 +14,7 @@ namespace firn::cluster {
 // Reads ADDRESSES, or failing that, the addresses in JOIN. Missing entries are empty.
 Result<ServerAddresses> FormerAddresses(const std::string& directory);
 Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses);
+// Whether the release that last served the directory admitted callers who proved nothing.
+bool HasServedStrangers(const std::string& directory);
 
 }  // namespace firn::cluster

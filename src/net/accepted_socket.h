@@ -12,6 +12,7 @@
 #include "env/posix_descriptor.h"
 #include "net/connection_limiter.h"
 #include "net/socket_address.h"
+#include "net/trust.h"
 
 namespace firn::net {
 
@@ -36,6 +37,9 @@ class AcceptedSocket {
   // The client's address without its port: "127.0.0.1", "::1". Empty on a Unix socket.
   const std::string& address() const { return address_; }
   AddressOptions& options() { return options_; }
+  // What the listener has found out about the client, before TLS.
+  Trust trust() const { return trust_; }
+  void set_trust(Trust trust) { trust_ = trust; }
 
   // The socket keeps its place in the listener's limiter until it is destroyed.
   void SetSlot(std::unique_ptr<ConnectionLimiter::Slot> slot) { slot_ = std::move(slot); }
@@ -52,6 +56,7 @@ class AcceptedSocket {
   const posix::Descriptor descriptor_;
   const std::string address_;
   AddressOptions options_;
+  Trust trust_ = Trust::kNone;
   bool has_request_ = false;
   // Released before the socket closes, so that a client that sees it close finds room.
   std::unique_ptr<ConnectionLimiter::Slot> slot_;

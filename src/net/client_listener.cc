@@ -172,6 +172,7 @@ void ClientListener::Take(posix::Descriptor connection, AddressOptions options) 
     return Refuse(descriptor);
   }
   socket->SetSlot(std::move(slot));
+  socket->set_trust(trust_rule_(descriptor));
   const int on = 1;
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUserTimeoutMs, sizeof kUserTimeoutMs);

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -54,6 +55,9 @@ class ClientListener {
   Result<void> BindSecondList(const std::string& addresses);
   // Call before Start. Without it, only the connection limits apply.
   void SetDescriptors(PortDescriptors descriptors) { descriptors_ = std::move(descriptors); }
+  // Call before Start. `rule` runs on the listener's thread, once for each connection. Without it,
+  // no client is trusted.
+  void SetTrustRule(std::function<Trust(int connection)> rule) { trust_rule_ = std::move(rule); }
   // Call once. `take` runs on the listener's thread.
   void Start(Scheduler& scheduler, const Clock& clock, const ConnectionLimits& limits,
              SocketHandler take);
@@ -86,6 +90,7 @@ class ClientListener {
   posix::Descriptor wake_read_;
   posix::Descriptor wake_write_;
   PortDescriptors descriptors_;
+  std::function<Trust(int)> trust_rule_ = [](int) { return Trust::kNone; };
   SocketHandler take_;
   std::shared_ptr<ConnectionLimiter> limiter_;
 

@@ -106,6 +106,10 @@ bool StreamSocket::HasCertificate() const {
          SSL_get0_peer_certificate(tls()) != nullptr;
 }
 
+Trust StreamSocket::trust() const {
+  return std::max(socket_->trust(), HasCertificate() ? Trust::kProven : Trust::kNone);
+}
+
 std::string StreamSocket::CertificateName() const {
   if (!HasCertificate()) {
     return {};

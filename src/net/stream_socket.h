@@ -58,6 +58,8 @@ class StreamSocket {
   bool HasCertificate() const;
   // The user that it names, or empty.
   std::string CertificateName() const;
+  // Counts the certificate too.
+  Trust trust() const;
   // See AcceptedSocket.
   const std::string& address() const { return socket_->address(); }
 

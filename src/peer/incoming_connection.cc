@@ -19,6 +19,9 @@ namespace {
 
 constexpr std::size_t kReadBytes = std::size_t{64} << 10;
 constexpr std::size_t kReadsPerAckDelay = 64;  // See DelayAcks.
+constexpr const char* kUntrustedDialler =
+    "without peer certificates, a node admits only its own user, that user's group and root: run "
+    "all members as one user, or set peer-tls-certificate";
 
 std::string RemoteAddress(PeerSocket& socket) {
   asio::error_code error;
@@ -62,13 +65,42 @@ void IncomingConnection::Start() {
   Secure(asio::ssl::stream_base::server, [this] {
     ReadPreamble([this](const Preamble& preamble) {
       ReadHandshake(preamble.body_bytes, [this, preamble] {
-        preamble.is_call ? OnCall(preamble) : OnHello(preamble.version);
+        JudgeDialler([this, preamble] {
+          preamble.is_call ? OnCall(preamble) : OnHello(preamble.version);
+        });
       });
     });
   });
 }
 
+// Sets is_trusted_, and calls `next` unless the connection has ended meanwhile.
+void IncomingConnection::JudgeDialler(std::function<void()> next) {
+  const net::LocalCallers* const local = core_.config.local_callers.get();
+  const bool is_verified =
+      native_tls() != nullptr && !core_.config.tls.files().policy.trusts_any_issuer;
+  if (local == nullptr || is_verified) {
+    is_trusted_ = true;
+    return next();
+  }
+  const net::Caller caller = local->Identify(descriptor_);
+  const auto resume = [this, weak = weak_from_this(), next = std::move(next)](net::Trust trust) {
+    if (const auto alive = weak.lock(); alive && !is_closed_) {
+      is_trusted_ = trust != net::Trust::kNone;
+      next();
+    }
+  };
+  if (!net::LocalCallers::NeedsNameService(caller)) {
+    return resume(local->TrustIn(caller));
+  }
+  core_.handshakes.Submit([&io = core_.io, local, caller, resume] {
+    asio::post(io, std::bind_front(resume, local->TrustIn(caller)));
+  });
+}
+
 void IncomingConnection::OnCall(const Preamble& preamble) {
+  if (!is_trusted_) {
+    return Refuse(HandshakeError::kCertificate, kUntrustedDialler);
+  }
   const Result<std::string_view> request = DecodeCall(preamble, input_);
   if (!request) {
     return Refuse(HandshakeError::kNotAPeer, request.error().context);
@@ -117,6 +149,9 @@ void IncomingConnection::OnHello(std::uint32_t version) {
 
 Answer IncomingConnection::AnswerTo(const Hello& hello) {
   const Identity& self = core_.config.identity;
+  if (!is_trusted_) {
+    return RejectHello(self, {.why = HandshakeError::kCertificate, .text = kUntrustedDialler});
+  }
   const auto known = core_.members.find(hello.from);
   Answer answer =
       CheckHello(hello, self, known == core_.members.end() ? "" : known->second.directory);

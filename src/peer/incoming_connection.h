@@ -5,6 +5,7 @@
 // deadline. A call counts as a handshake until it is answered. Runs on the transport's thread.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "peer/frame.h"
@@ -28,6 +29,7 @@ class IncomingConnection final : public PeerStream {
   const Hello& hello() const { return hello_; }  // Valid once open.
 
  private:
+  void JudgeDialler(std::function<void()> next);
   void OnCall(const Preamble& preamble);
   void SendReply(const std::string& reply);
   void OnHello(std::uint32_t version);
@@ -42,6 +44,7 @@ class IncomingConnection final : public PeerStream {
   PeerAcceptor& acceptor_;
   const int descriptor_;
   std::string from_;         // The other side's address, for the log.
+  bool is_trusted_ = false;  // By its certificate or its user.
   bool is_open_ = false;     // Admitted; the answer may still be in flight.
   bool is_reading_ = false;  // Reading frames.
   bool has_read_ = false;    // Data arrived since the timer was last set.

@@ -24,6 +24,7 @@
 #include "env/owned_lane.h"
 #include "env/thread_scheduler.h"
 #include "firn/result.h"
+#include "net/local_callers.h"
 #include "net/name_resolver.h"
 #include "net/tls_credentials.h"
 #include "peer/peer_call.h"
@@ -41,9 +42,11 @@ struct PeerTransportConfig {
   std::string advertise;  // The address peers dial; defaults to the bound one. See `Hello`.
   bool advertises_membership = false;  // Its address in SetMembers replaces `advertise`.
   Identity identity;                   // Member::directory is FormatId(identity.directory).
-  // Every node's certificate must name the host of its address and chain to the CA. Without TLS,
-  // anyone who reaches the port is trusted. The caller refreshes the credentials.
+  // Every node's certificate must name the host of its address and chain to the CA. The caller
+  // refreshes the credentials.
   net::TlsCredentials tls;
+  // Decides on diallers without a verified certificate. If null, all of them are trusted.
+  std::shared_ptr<const net::LocalCallers> local_callers;
   // The advertised address accepts no TLS, and only peers that require TLS are dialled with it.
   bool listens_in_plaintext = false;
   net::NameResolver* resolver = &net::NameResolver::System();

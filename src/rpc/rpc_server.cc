@@ -101,6 +101,7 @@ class RpcServer::Connection final : public net::EventLoop::Connection,
       state_->address = socket_.address();
       state_->has_certificate = socket_.HasCertificate();
       state_->certificate_name = socket_.CertificateName();
+      state_->trust = socket_.trust();
     }
     if (session_) {
       session_->Receive(bytes);

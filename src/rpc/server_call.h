@@ -60,6 +60,7 @@ struct ConnectionState {
   std::string address{};
   std::string certificate_name{};  // The verified common name, or empty.
   bool has_certificate = false;    // A verified one, even if it names no user.
+  net::Trust trust = net::Trust::kNone;
   net::AddressList list =
       net::AddressList::kOnly;         // The first serves only gRPC, the second no gRPC.
   std::atomic<bool> is_reader{false};  // See ReadPace.
@@ -78,6 +79,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
 
   // Returns the first value of a request header, or an empty string.
   std::string_view FindMetadata(std::string_view name) const;
+  const MetadataList& metadata() const { return metadata_; }
   const ConnectionState& connection() const { return *connection_; }
   ConnectionBudget& budget() { return connection_->budget; }
   std::weak_ptr<const ConnectionState> weak_connection() const { return connection_; }
@@ -171,7 +173,6 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // For a request that is not a gRPC call: SendFramed sends the body as it is, Finish ends it, and
   // an error resets the stream.
   void BeginHttpResponse(int status, std::string content_type);
-  const MetadataList& metadata() const { return metadata_; }
   // kCancelled unless the call was finished.
   RpcCode outcome() const { return status_ ? status_->code : RpcCode::kCancelled; }
 

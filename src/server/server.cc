@@ -25,6 +25,7 @@
 #include "db/engine.h"
 #include "env/thread_scheduler.h"
 #include "etcd/watch_hub.h"
+#include "net/local_callers.h"
 #include "net/log.h"
 #include "peer/peer_transport.h"
 #include "replica/archive/member_archive.h"
@@ -84,6 +85,8 @@ class RunningServer final : public Server {
   Result<void> Drain() override;
 
  private:
+  Result<void> OpenLocalCallers();
+  void SetTrustRule(net::ClientListener& listener) const;
   Result<void> StartMember(BoundPorts& ports);
   Result<void> BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
                              std::unique_ptr<net::ClientListener>& listener);
@@ -119,6 +122,7 @@ class RunningServer final : public Server {
   NodeCertificates certificates_{config_, *scheduler_};
   const cluster::ClusterSettings cluster_ = ClusterSettingsOf(config_, certificates_);
   const net::DescriptorBudget descriptors_ = DescriptorBudgetOf(config_);
+  std::shared_ptr<const net::LocalCallers> local_callers_;  // Null if everybody is trusted.
   cluster::Progress bootstrap_;
   std::shared_ptr<const MemberArchive> archive_;  // May be null.
   cluster::ServerAddresses addresses_;
@@ -183,6 +187,7 @@ RunningServer::~RunningServer() {
 Result<void> RunningServer::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(certificates_.Load());
+  FIRN_TRY(OpenLocalCallers());
   FIRN_TRY(CheckArchiveSettings(checked_archive_, NodeSetupOf(config_, scheduler_)));
   FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt, JwtCodecOf(config_));
   // A running node must not depend on a new thread, which the system may refuse.
@@ -196,6 +201,7 @@ Result<void> RunningServer::Open() {
   metrics_ports_ = std::move(ports.metrics);
   reporter_ = std::make_unique<NodeReporter>(config_, *scheduler_, availability_, measured_);
   if (ports.http) {
+    SetTrustRule(*ports.http);
     FIRN_TRY(reporter_->StartPages(std::move(ports.http), certificates_.for_clients()));
   }
   FIRN_TRY(StartMember(ports));
@@ -213,6 +219,25 @@ Result<void> RunningServer::Open() {
   FIRN_TRY(cluster::WriteAddressesFile(config_.data, addresses_));
   membership_->WhenRemoved([this] { OnRemoved(); }, [this] { OnReleased(); });
   return {};
+}
+
+Result<void> RunningServer::OpenLocalCallers() {
+  if (config_.insecure) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(local_callers_, net::LocalCallers::Open());
+  if (!local_callers_->are_named()) {
+    net::Log(net::LogLevel::kWarning,
+             "this kernel does not name the users of sockets (sock_diag), so every user of this "
+             "machine counts as the node's own");
+  }
+  return {};
+}
+
+void RunningServer::SetTrustRule(net::ClientListener& listener) const {
+  listener.SetTrustRule([local = local_callers_](int connection) {
+    return local == nullptr ? net::Trust::kGranted : local->TrustIn(local->Identify(connection));
+  });
 }
 
 Result<void> RunningServer::StartMember(BoundPorts& ports) {
@@ -266,6 +291,7 @@ Result<void> RunningServer::BootstrapNode(const NodeSetup& setup, const std::str
 PeerTransportConfig RunningServer::PeerConfigFor(const std::string& peer_address) const {
   PeerTransportConfig peer_config = PeerConfigOf(config_, descriptors_);
   peer_config.tls = certificates_.for_peers();
+  peer_config.local_callers = local_callers_;
   peer_config.identity = bootstrap_.identity;
   peer_config.scheduler = scheduler_;
   peer_config.listen = peer_address;
@@ -435,6 +461,7 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> liste
       .archive = archive_,
       .problems = reporter_->ProblemSource()};
   firn_services_ = std::make_unique<FirnServices>(*runtime_, membership_->runner(), facts);
+  SetTrustRule(*listener);
   rpc::RpcServer::Options options = RpcOptions();
   firn_services_->table().AddTo(options.session.methods);
   RefuseOtherClusters(runtime_->replica.identity().cluster,
@@ -469,6 +496,7 @@ Result<void> RunningServer::StartEtcd(std::unique_ptr<net::ClientListener> liste
     return {};
   }
   listener->SetDescriptors(descriptors_.ForPortWithSpares());
+  SetTrustRule(*listener);
   const rpc::RpcServer::Options options = RpcOptions();
   const auto render_metrics = [this] {
     return RenderMetrics(reporter_->Report()) + etcd_services_->RenderMetrics() +

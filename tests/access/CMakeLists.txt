@@ -16,7 +16,7 @@ endfunction()
 firn_access_tests(quick session limit page escape)
 firn_access_tests(full matrix damage)
 firn_access_tests(slow descriptor)
-firn_access_tests(processes grant manual start)
+firn_access_tests(processes grant manual start stranger)
 firn_access_tests(extended member anonymous secret token stall)
 firn_access_tests(outside variant)
 firn_python_test(access.stream quick PYTEST stream_test.py -k "not cluster"

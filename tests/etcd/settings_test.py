@@ -118,7 +118,7 @@ def test_json_gateway_supports_tls(tmp_path):
     run("cert", "dev", "--directory", tmp_path, "--nodes", "1")
     context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
     with Firn(tls_certificate=tmp_path / "node-1.pem", tls_key=tmp_path / "node-1.key",
-              tls_client_ca=tmp_path / "ca.pem", tls_ca=tmp_path / "ca.pem") as server:
+              tls_ca=tmp_path / "ca.pem") as server:
         address = f"localhost:{server.address.rsplit(':', 1)[1]}"
         post(address, "/v3/kv/put", {"key": "YQ==", "value": "MQ=="}, context=context)
         found = post(address, "/v3/kv/range", {"key": "YQ=="}, context=context)

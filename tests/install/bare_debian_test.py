@@ -65,13 +65,16 @@ class TestAnImage:
 
     def test_a_container_serves_keeps_its_data_and_stops_gracefully(self):
         with self.image.start() as container:
+            assert container.process.wait(60) == 2
+        assert "--insecure" in container.log.read_text()
+        with self.image.start(FIRN_INSECURE="true") as container:
             self.wait_for_health(container)
             self.enter(container, "firn", "put", "user:1", "Alice")
             assert "etcd Version" in self.enter(container, "/usr/local/bin/etcd", "--version")
             assert "db1:7101" in self.enter(container, "firn", "members")
             assert "firn_" in self.enter(container, "bash", "-c", self.fetching("/metrics"))
             assert container.stop() == 0, container.log.read_text()
-        with self.image.start() as container:
+        with self.image.start(FIRN_INSECURE="true") as container:
             self.wait_for_health(container)
             assert self.enter(container, "firn", "get", "user:1") == "Alice"
         assert self.image.volumes == ["/var/lib/firn"]
@@ -226,9 +229,13 @@ class TestInstalled:
 
     @pytest.mark.usefixtures("enabled_service")
     def test_the_service_runs_a_fully_working_node(self):
+        assert "join that group" in self.run_there("sh", "-c", "! firn put user:1 Alice 2>&1", user="nobody")
+        self.run_there("adduser", "nobody", "firn")
         self.run_there("firn", "put", "user:1", "Alice", user="nobody")
         for verb in (["flush"], ["compact", "--all"], ["stats"], ["status"]):
             self.run_there("firn", *verb, user="nobody")
+        self.run_there("deluser", "nobody", "firn")
+        assert self.property("LimitCORE") == "0"
         assert self.run_there("stat", "-c", "%U:%G %a", "/var/lib/firn") == "firn:firn 700\n"
         self.systemctl("reload", "firn")
         self.systemctl("kill", "--signal=KILL", "firn")

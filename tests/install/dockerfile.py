@@ -81,12 +81,12 @@ class Image:
     def do_cmd(self, rest):
         self.command = json.loads(rest)
 
-    def start(self, *arguments, hostname="db1"):
+    def start(self, *arguments, hostname="db1", **variables):
         """Like `docker run`. Arguments, if any, replace the image's defaults."""
         hosts = f"127.0.0.1 localhost {hostname}\n"  # Container engines write this file too.
         (self.system.root / "etc/hosts").write_text(hosts, encoding="utf-8")
         options = [f"--user={self.user}", f"--chdir={self.folder}", f"--hostname={hostname}",
                    f"--kill-signal={self.stop_signal}"]
-        options += [f"--setenv={name}={value}" for name, value in self.environment.items()]
+        options += [f"--setenv={name}={value}" for name, value in (self.environment | variables).items()]
         return Container(self.system, *self.entrypoint, *(arguments or self.command),
                          options=options)

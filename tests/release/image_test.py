@@ -30,12 +30,14 @@ class Image:
         self.system = BareDebian(folder / "root")
         (folder / "root/etc/hosts").write_text("127.0.0.1 localhost db1\n", "utf-8")
         self.variables = dict(each.split("=", 1) for each in self.config["Env"])
+        assert "FIRN_INSECURE" not in self.variables
+        self.variables["FIRN_INSECURE"] = "true"  # As docs/server/container.md starts one node.
 
     def start(self, *arguments):
         """`docker run`"""
         options = [f"--chdir={self.config['WorkingDir']}", "--hostname=db1",
                    f"--kill-signal={self.config['StopSignal']}",
-                   *(f"--setenv={each}" for each in self.config["Env"])]
+                   *(f"--setenv={name}={value}" for name, value in self.variables.items())]
         program, *words = *self.config["Entrypoint"], *(arguments or self.config["Cmd"])
         # systemd-nspawn's own option for a user needs getent in the image.
         return Container(self.system, "start-stop-daemon", "-S", "-c", self.config["User"], "-x",

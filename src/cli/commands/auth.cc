@@ -32,7 +32,7 @@ UTF-16 or UTF-32.)");
                                                     pb::AuthEnableRequest()));
         return PrintAuthChange(context, "authentication is enabled");
       });
-  EtcdCommand(parent, "disable", "Give every client full access", "  firn auth disable\n")
+  EtcdCommand(parent, "disable", "Stop checking users and roles", "  firn auth disable\n")
       .RunConnected([](const ClientContext& context, EtcdConnection& etcd) -> Outcome {
         FIRN_TRY(etcd.Write<pb::AuthDisableResponse>("/etcdserverpb.Auth/AuthDisable",
                                                      pb::AuthDisableRequest()));

@@ -35,6 +35,7 @@
 #include "server/config/config_validation.h"
 #include "server/config/settings.h"
 #include "server/etcd/etcd_version.h"
+#include "server/lockout_check.h"
 #include "server/process_limits.h"
 #include "server/server.h"
 #include "server/service_manager.h"
@@ -327,6 +328,9 @@ int RunServe(const server::ConfigSources& sources) {
   const Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
   if (!loaded) {
     return FailUsage("serve", loaded.error());
+  }
+  if (const Result<void> checked = server::CheckForLockout(*loaded); !checked) {
+    return FailUsage("serve", checked.error());
   }
   const std::string& data = loaded->config.data;
   Result<void> usable = RequireTarget(data, {PathKind::kNode, PathKind::kUnfinishedNode});

@@ -70,6 +70,7 @@ class Http2Request final : public ServerCall {
     request_.certificate_name = connection().certificate_name;
     request_.has_certificate = connection().has_certificate;
     request_.address = connection().address;
+    request_.trust = connection().trust;
     const auto wake = [weak = std::weak_ptr(Self()), mailbox = connection().mailbox] {
       mailbox->Post([weak] {
         if (const std::shared_ptr<Http2Request> self = weak.lock()) {

@@ -202,6 +202,7 @@ void HttpConnection::Handle() {
   request.has_certificate = socket_.HasCertificate();
   request.certificate_name = socket_.CertificateName();
   request.address = socket_.address();
+  request.trust = socket_.trust();
   phase_ = Phase::kResponding;
   read_deadline_ = net::EventLoop::kNever;
   has_sent_head_ = false;

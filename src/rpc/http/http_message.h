@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "net/trust.h"
+
 namespace firn::rpc {
 
 class BodyCharge;
@@ -27,6 +29,7 @@ struct HttpRequest {
   std::string certificate_name{};  // Common name of the verified client certificate; empty: none.
   std::string address{};           // Client address, without the port.
   bool has_certificate = false;    // A verified one, even if it names no user.
+  net::Trust trust = net::Trust::kNone;
 
   // Returns the first value for the lower-case `name`, or "" if absent.
   std::string_view Header(std::string_view name) const {

@@ -14,6 +14,13 @@
 
 namespace firn::server {
 
+// What both APIs tell a caller whose denial is kStranger.
+inline constexpr const char* kStrangerDenied =
+    "permission denied: authentication is not enabled, so the node admits only direct clients that "
+    "have a certificate, or that connect over loopback as its user, that user's group or root; "
+    "join that group, enable authentication from the node's machine, or start the node with "
+    "--insecure";
+
 class Access {
  public:
   enum class Denial : std::uint8_t {
@@ -22,9 +29,10 @@ class Access {
     kBadToken,     // The token is invalid, has expired or predates a password change.
     kOldRevision,  // The token's auth revision is out of date.
     kDenied,
+    kStranger,  // Auth is disabled, and the caller is not trusted (credentials.h).
   };
 
-  Access() = default;  // Auth is disabled: permits everything.
+  Access() = default;  // Permits everything, to a trusted caller while auth is disabled.
   explicit Access(Denial denial) : denial_(denial) {}
   Access(std::shared_ptr<const etcd::AuthState> state, std::uint64_t revision, std::string user)
       : state_(std::move(state)), revision_(revision), user_(std::move(user)) {}

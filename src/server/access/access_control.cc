@@ -48,6 +48,10 @@ std::optional<TokenClaims> VerifyLegacyToken(const std::string& token,
   return is_valid ? std::optional(TokenClaims{.user = std::move(user)}) : std::nullopt;
 }
 
+Access AccessWithoutUsers(const Credentials& caller) {
+  return caller.is_trusted ? Access() : Access(Access::Denial::kStranger);
+}
+
 }  // namespace
 
 // Reads the revision first, so the state is at least that recent.
@@ -107,7 +111,7 @@ const TokenClaims* AccessControl::FindClaims(const std::string& token, std::uint
 std::optional<Access> AccessControl::IdentifyInMemory(const Credentials& caller,
                                                       bool is_admitted) const {
   if (!is_on()) {
-    return Access();
+    return AccessWithoutUsers(caller);
   }
   ThreadCache& cache = thread_caches_.OfThisThread();
   MutexLock lock(cache.mutex);
@@ -131,7 +135,7 @@ Result<std::shared_ptr<const etcd::AuthState>> AccessControl::State() const {
 
 Result<Access> AccessControl::Identify(const Credentials& caller, bool is_admitted) const {
   if (!is_on()) {
-    return Access();
+    return AccessWithoutUsers(caller);
   }
   FIRN_TRY_ASSIGN(const Known known, Get());
   if (caller.token.empty()) {

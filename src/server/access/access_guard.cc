@@ -16,6 +16,9 @@ using Who = AccessRule::Who;
 
 Access::Denial Check(const AccessRule& rule, const AccessQuery& query,
                      const google::protobuf::Message& request) {
+  if (query.access().IsKnown() == Access::Denial::kStranger) {
+    return Access::Denial::kStranger;
+  }
   switch (rule.who) {
     case Who::kEverybody: return Access::Denial::kNone;
     case Who::kUser: return query.access().IsKnown();
@@ -31,6 +34,7 @@ constexpr std::chrono::milliseconds kPromptReadMax{500};
 
 std::string_view ReasonOf(Access::Denial denial) {
   switch (denial) {
+    case Access::Denial::kStranger:
     case Access::Denial::kNobody: return refusal_reason::kNoIdentity;
     case Access::Denial::kOldRevision:
     case Access::Denial::kBadToken: return refusal_reason::kInvalidToken;
@@ -94,7 +98,8 @@ struct AccessGuard::Pending {
 
 void AccessGuard::Admit(Question question, TaskRunner& runner, Then then) const {
   const AccessRule& rule = question.method.rule;
-  if (!is_on()) {
+  // Any other caller may be a user whom this node has yet to apply.
+  if (!is_on() && question.credentials.is_trusted) {
     return then({});
   }
   const bool is_checked_in_log = rule.freshness == AuthFreshness::kLog &&
@@ -229,7 +234,7 @@ Verdict AccessGuard::DecideByProof(const Question& question) const {
 }
 
 Verdict AccessGuard::DecideNow(const Question& question) const {
-  return is_on() ? *TryToDecide(question, true) : Verdict{};
+  return is_on() || !question.credentials.is_trusted ? *TryToDecide(question, true) : Verdict{};
 }
 
 // A known caller waits for no quorum. An unknown one may be a user whom this node has yet to apply.

@@ -2,7 +2,8 @@
 //
 // Authorizes calls and stream requests before their handlers run. Waits until the auth state is as
 // fresh as the rule requires (access_rule.h), identifies the caller, checks the request, and
-// records denials in the access log. Costs one load while auth is disabled. Thread-safe.
+// records denials in the access log. While auth is disabled, it admits trusted callers at once
+// (credentials.h), and refuses all others except nodes that sign their requests. Thread-safe.
 #pragma once
 
 #include <google/protobuf/message.h>

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Who may call a method. Each row of the method table (server/service/method.h) has a rule, which
-// holds for gRPC and JSON alike. While auth is enabled, AccessGuard applies it before the handler
-// runs.
+// holds for gRPC and JSON alike. AccessGuard applies it before the handler runs.
 #pragma once
 
 #include <google/protobuf/message.h>

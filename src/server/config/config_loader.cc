@@ -302,6 +302,11 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
     FitToContainer(loaded, *sources.memory_limit);
   }
   FitToMemory(loaded);
+  if (std::string& origin = loaded.origins.at("tls-client-certificates");
+      origin == kDefaultOrigin && !loaded.config.tls.authority.empty()) {
+    loaded.config.client_certificates = net::ClientCertificates::kRequired;
+    origin = kOriginWithClientCa;
+  }
   if (IsLocalServer(loaded.config)) {
     FitToSocket(loaded);
   }

@@ -34,6 +34,9 @@ struct ConfigSources {
   std::optional<std::uint64_t> memory_limit{};  // Of the container. Defaults shrink to fit it.
 };
 
+// The origin of tls-client-certificates if only tls-client-ca is set.
+inline constexpr std::string_view kOriginWithClientCa = "default with a client CA";
+
 struct LoadedConfig {
   Config config;
   // By setting; "flag --data", "environment FIRN_DATA", "/etc/firn.toml", "default".

@@ -201,6 +201,17 @@ TEST_F(ConfigTest, ExposedPortRequiresTlsOrInsecure) {
             std::string::npos);
 }
 
+TEST_F(ConfigTest, ClientCaRequiresCertificatesUnlessASettingSaysOtherwise) {
+  Assignments flags = {{"tls-client-ca", "ca.pem"}};
+  EXPECT_EQ(ErrorOf({.flags = flags}), "tls-client-ca needs tls-certificate and tls-key");
+  flags.insert(flags.end(), {{"tls-certificate", "c.pem"}, {"tls-key", "c.key"}});
+  EXPECT_EQ(LoadConfig({.flags = flags}).value().config.client_certificates,
+            net::ClientCertificates::kRequired);
+  flags.emplace_back("tls-client-certificates", "ignored");
+  EXPECT_EQ(LoadConfig({.flags = flags}).value().config.client_certificates,
+            net::ClientCertificates::kIgnored);
+}
+
 TEST_F(ConfigTest, WarnsAboutEachExposedPort) {
   const Assignments open = {{"listen", "db1:7101"},
                             {"etcd-listen", "db1:2379"},

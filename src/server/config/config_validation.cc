@@ -208,7 +208,9 @@ Result<void> CheckSettings(const Config& config) {
   if (config.client_certificates != net::ClientCertificates::kIgnored &&
       (!config.tls.is_on() || config.tls.authority.empty())) {
     return InvalidConfig(
-        "{tls-client-certificates} needs {tls-certificate}, {tls-key} and {tls-client-ca}");
+        config.tls.authority.empty()
+            ? "{tls-client-certificates} needs {tls-certificate}, {tls-key} and {tls-client-ca}"
+            : "{tls-client-ca} needs {tls-certificate} and {tls-key}");
   }
   constexpr std::chrono::milliseconds kProgressMin{100};
   if (config.etcd_progress < kProgressMin) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config/exposed_ports.h"
 
+#include <utility>
+
 #include "base/check.h"
 #include "base/list_items.h"
 #include "net/endpoint.h"
@@ -16,7 +18,7 @@ struct Listener {
   std::string_view setting;
   std::string address;
   bool has_tls;
-  // False for the status pages: they never had TLS or auth, and existing setups must still start.
+  // False for the status pages, which check who may see the names of keys.
   bool requires_insecure;
   std::string_view risk;
 };
@@ -72,8 +74,7 @@ Result<void> CheckExposure(const Config& config, std::vector<std::string>& warni
        "without peer certificates: anyone can impersonate a member and read or change all data, "
        "even with auth enabled"},
       {"http-listen", config.http_listen, false, false,
-       "without authentication: its pages expose metrics and the addresses of all members, and "
-       "unless auth is enabled, key prefixes"}};
+       "without authentication: its pages expose metrics and the addresses of all members"}};
   for (const Listener& listener : listeners) {
     const std::string address = ExposedAddress(listener);
     if (address.empty()) {
@@ -88,6 +89,22 @@ Result<void> CheckExposure(const Config& config, std::vector<std::string>& warni
     warnings.push_back(exposed + std::string(listener.risk));
   }
   return {};
+}
+
+std::string PortForStrangers(const Config& config) {
+  if (config.insecure || config.client_certificates == net::ClientCertificates::kRequired) {
+    return "";
+  }
+  for (const auto& [setting, addresses] : {std::pair{"listen", &config.listen},
+                                           {"etcd-listen", &config.etcd_listen},
+                                           {"etcd-http-listen", &config.etcd_http_listen}}) {
+    for (const std::string& address : ListItems(*addresses)) {
+      if (!net::IsLocal(net::ParseEndpoint(address).address)) {
+        return config.NameOf(setting) + " " + address;
+      }
+    }
+  }
+  return "";
 }
 
 }  // namespace firn::server

@@ -62,6 +62,7 @@ rpc::RpcStatus StatusOf(Access::Denial denial) {
       return {rpc::RpcCode::kUnauthenticated, "etcdserver: invalid auth token"};
     case Access::Denial::kOldRevision: return StatusOf(etcd::TxnError::kAuthChanged);
     case Access::Denial::kDenied: return kErrDenied;
+    case Access::Denial::kStranger: return {rpc::RpcCode::kPermissionDenied, kStrangerDenied};
   }
   return kErrUnhealthy;
 }

@@ -68,7 +68,8 @@ class JsonGateway::Call : public Interface {
     return {
         .token = TokenFrom(std::string(Metadata("token")), std::string(Metadata("authorization"))),
         .certificate_name = http_.certificate_name,
-        .address = http_.address};
+        .address = http_.address,
+        .is_trusted = IsTrustedRequest(http_.trust, http_.headers, this->method().row.path)};
   }
 
  protected:

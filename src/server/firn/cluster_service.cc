@@ -236,7 +236,7 @@ void AnswerTransferLeadership(ClusterService& service, CallContext& call,
 }
 
 Audience AudienceOf(const AccessControl& control, const Credentials& caller) {
-  const Result<Access> access = control.is_on() ? control.Identify(caller) : Access();
+  const Result<Access> access = control.Identify(caller);
   if (!access || access->IsKnown() != Access::Denial::kNone) {
     return Audience::kAnonymous;
   }

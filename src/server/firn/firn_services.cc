@@ -15,6 +15,12 @@ namespace firn::server {
 namespace {
 
 RpcError DenialOf(const GuardedMethod& method, const std::string& user, Access::Denial denial) {
+  if (denial == Access::Denial::kStranger) {
+    return {.code = rpc::RpcCode::kPermissionDenied,
+            .cause = rpc::Cause::kPermissionDenied,
+            .effect = rpc::Effect::kNotApplied,
+            .text = kStrangerDenied};
+  }
   if (denial == Access::Denial::kNobody &&
       method.name == std::string_view(kAddMemberPath).substr(1)) {
     return {.code = rpc::RpcCode::kUnauthenticated,

@@ -32,7 +32,10 @@ struct BoundMethod {
   rpc::ListLimit list_limit{};
   StreamFilter stream_filter{};  // Optional.
 
-  bool needs_check() const { return guard != nullptr && guard->is_on(); }
+  // See Credentials::is_trusted.
+  bool needs_check(bool is_trusted) const {
+    return guard != nullptr && (guard->is_on() || !is_trusted);
+  }
   // See AccessGuard::revision.
   std::uint64_t auth_revision() const { return guard == nullptr ? 0 : guard->revision(); }
 

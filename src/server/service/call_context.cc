@@ -11,7 +11,7 @@
 namespace firn::server {
 
 void CallContext::Authorize(bool has_changed) {
-  if (!method().needs_check()) {
+  if (!method().needs_check(IsTrusted())) {
     access_ = Access();
     return exchange().RunHandler(*this);
   }

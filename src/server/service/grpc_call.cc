@@ -16,11 +16,12 @@ constexpr int kKeptResponseBytesMax = 512;
 // Compressing more would hold up the other connections of the loop (I-S3).
 constexpr std::size_t kLoopGzipBytesMax = 4096;
 
-Credentials CredentialsOf(const rpc::ServerCall& call) {
+Credentials CredentialsOf(const rpc::ServerCall& call, const BoundMethod& method) {
   return {.token = TokenFrom(call.FindMetadata("token"), call.FindMetadata("authorization")),
           .certificate_name = call.connection().certificate_name,
           .address = call.connection().address,
-          .node_proof = std::string(call.FindMetadata(cluster::kNodeProofMetadata))};
+          .node_proof = std::string(call.FindMetadata(cluster::kNodeProofMetadata)),
+          .is_trusted = IsTrustedRequest(call.connection().trust, call.metadata(), method.row.path)};
 }
 
 // Identifies the caller, then calls `accept` on the loop or ends the call.
@@ -30,7 +31,7 @@ void AdmitLargeMessage(rpc::ServerCall& call, const BoundMethod& method, bool is
     const auto resume = [self, accept, status] { status.ok() ? accept() : self->Finish(status); };
     self->connection().mailbox->IsLoopThread() ? resume() : self->PostToLoop(resume);
   };
-  method.AdmitLargeMessage(CredentialsOf(call), is_admitted, then);
+  method.AdmitLargeMessage(CredentialsOf(call, method), is_admitted, then);
 }
 
 }  // namespace
@@ -43,7 +44,11 @@ GrpcUnaryCall::GrpcUnaryCall(const BoundMethod& method)
 
 GrpcUnaryCall::~GrpcUnaryCall() = default;
 
-Credentials GrpcUnaryCall::GetCredentials() const { return CredentialsOf(*this); }
+Credentials GrpcUnaryCall::GetCredentials() const { return CredentialsOf(*this, method()); }
+
+bool GrpcUnaryCall::IsTrusted() const {
+  return IsTrustedRequest(connection().trust, metadata(), method().row.path);
+}
 
 void GrpcUnaryCall::OnLargeMessage() {
   AdmitLargeMessage(*this, method(), false, [this] { AcceptLargeMessages(); });
@@ -159,7 +164,7 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
 GrpcStreamCall::GrpcStreamCall(const BoundMethod& method, Shape shape)
     : rpc::ServerCall(shape), IncomingCall(method), is_duplex_(shape == Shape::kBidirectional) {}
 
-Credentials GrpcStreamCall::GetCredentials() const { return CredentialsOf(*this); }
+Credentials GrpcStreamCall::GetCredentials() const { return CredentialsOf(*this, method()); }
 
 void GrpcStreamCall::OnStart() {
   outbox_ = std::make_shared<Outbox>(OpenAccount());

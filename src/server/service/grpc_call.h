@@ -27,6 +27,7 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
 
   std::string_view Metadata(std::string_view name) const final { return FindMetadata(name); }
   Credentials GetCredentials() const final;
+  bool IsTrusted() const final;
   void Post(std::function<void()> task) final;
   bool IsAbandoned() const final { return is_abandoned_.load(std::memory_order_relaxed); }
   bool MayHaveUnknownFields() const final { return !are_fields_known(); }

@@ -19,6 +19,8 @@ class IncomingCall {
   // these values, so use the credentials for identity.
   virtual std::string_view Metadata(std::string_view name) const = 0;
   virtual Credentials GetCredentials() const = 0;
+  // Every call asks for this, so a busy transport answers without copying the credentials.
+  virtual bool IsTrusted() const { return GetCredentials().is_trusted; }
 
  protected:
   explicit IncomingCall(const BoundMethod& method) : method_(method) {}

@@ -38,6 +38,7 @@ class InnerCall : public CallContext {
     return outer_.call.Metadata(name);
   }
   Credentials GetCredentials() const final { return outer_.call.GetCredentials(); }
+  bool IsTrusted() const final { return outer_.call.IsTrusted(); }
   bool IsAbandoned() const final { return outer_.call.IsAbandoned(); }
   bool MayHaveUnknownFields() const final { return outer_.call.MayHaveUnknownFields(); }
   std::weak_ptr<const void> IdentifyConnection() const final {

@@ -48,13 +48,15 @@ std::string EncodeRelayHead(const rpc::RpcStatus& status) {
   return WithHeadLength(fields);
 }
 
+// A member relays only calls that it has admitted.
 std::optional<RelayRequestHead> TakeRelayRequestHead(std::string& bytes) {
   const std::string fields = TakeHeadFields(bytes);
   Decoder in(fields);
   RelayRequestHead head{.path = std::string(in.String()),
                         .credentials = {.token = std::string(in.String()),
                                         .certificate_name = std::string(in.String()),
-                                        .address = std::string(in.String())}};
+                                        .address = std::string(in.String()),
+                                        .is_trusted = true}};
   return in.ok() ? std::optional(std::move(head)) : std::nullopt;
 }
 

@@ -27,7 +27,7 @@ struct StreamContext {
 
   // Authorizes a request again, against the local auth state. May block on disk I/O.
   rpc::RpcStatus Check(const google::protobuf::Message& request, bool is_admitted) const {
-    if (!method.needs_check()) {
+    if (!method.needs_check(credentials.is_trusted)) {
       return {};
     }
     return method.guard

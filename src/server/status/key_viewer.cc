@@ -41,6 +41,11 @@ KeyViewer ViewerWithoutUsers(const rpc::HttpRequest& request, const Access& acce
                 "the node does not know this host name: open the page by its IP address or its "
                 "advertised name, or enable users"};
   }
+  if (access.IsKnown() == Access::Denial::kStranger) {
+    return {.obstacle =
+                "the node does not know who you are: open the page over loopback as the node's "
+                "user, a member of its group or root, or enable users"};
+  }
   return {.access = access};
 }
 
@@ -54,7 +59,8 @@ KeyViewer ViewerOf(const rpc::HttpRequest& request, const Access& access,
                             : "clients need a certificate: install one in this browser"};
   }
   const Access::Denial denial = access.IsKnown();
-  if (denial == Access::Denial::kNone && access.user().empty()) {
+  if (denial == Access::Denial::kStranger ||
+      (denial == Access::Denial::kNone && access.user().empty())) {
     return ViewerWithoutUsers(request, access, port);
   }
   if (port.lacks_tls && !IsFromThisMachine(request)) {
@@ -75,7 +81,8 @@ KeyViewer IdentifyKeyViewer(const rpc::HttpRequest& request,
   const Result<Access> access =
       identify({.token = TokenFrom("", std::string(request.Header("authorization"))),
                 .certificate_name = request.certificate_name,
-                .address = request.address});
+                .address = request.address,
+                .is_trusted = IsTrustedRequest(request.trust, request.headers, "")});
   return access ? ViewerOf(request, *access, port)
                 : KeyViewer{.obstacle = "permissions are unknown: " + access.error().context};
 }

@@ -130,9 +130,9 @@ func (m *member) start() error {
 	}
 	if tls := m.config.ClientTLS; tls != nil {
 		words = append(words, "--tls-certificate", tls.CertFile, "--tls-key", tls.KeyFile,
-			"--tls-client-ca", tls.TrustedCAFile, "--tls-ca", tls.TrustedCAFile)
+			"--tls-ca", tls.TrustedCAFile)
 		if tls.ClientCertAuth {
-			words = append(words, "--tls-client-certificates", "required")
+			words = append(words, "--tls-client-ca", tls.TrustedCAFile)
 		}
 	}
 	log, err := os.OpenFile(filepath.Join(m.directory, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
