@@ -65,9 +65,8 @@ void IncomingConnection::Start() {
   Secure(asio::ssl::stream_base::server, [this] {
     ReadPreamble([this](const Preamble& preamble) {
       ReadHandshake(preamble.body_bytes, [this, preamble] {
-        JudgeDialler([this, preamble] {
-          preamble.is_call ? OnCall(preamble) : OnHello(preamble.version);
-        });
+        JudgeDialler(
+            [this, preamble] { preamble.is_call ? OnCall(preamble) : OnHello(preamble.version); });
       });
     });
   });
@@ -83,6 +82,10 @@ void IncomingConnection::JudgeDialler(std::function<void()> next) {
     return next();
   }
   const net::Caller caller = local->Identify(descriptor_);
+  // As after a pause of this node. It needs no operator, unlike the refusal of another user.
+  if (local->are_named() && !caller.is_unix_socket && !caller.user) {
+    return Refuse(HandshakeError::kUnreachable, "it has closed the connection");
+  }
   const auto resume = [this, weak = weak_from_this(), next = std::move(next)](net::Trust trust) {
     if (const auto alive = weak.lock(); alive && !is_closed_) {
       is_trusted_ = trust != net::Trust::kNone;

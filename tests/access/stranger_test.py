@@ -42,7 +42,8 @@ def _address_as():
         with contextlib.suppress(OSError), contextlib.ExitStack() as connections:
             while True:
                 near = connections.enter_context(listener.accept()[0])
-                far = connections.enter_context(socket.create_connection((host, int(port))))
+                far = connections.enter_context(socket.socket())
+                far.connect_ex((host, int(port)))  # If it fails, copying ends both connections.
                 for ends in (near, far), (far, near):
                     threading.Thread(target=copy, args=ends, daemon=True).start()
 

@@ -302,15 +302,19 @@ std::span<const Setting> Settings() {
       Define("drain", kDuration, "Grace period for in-flight requests at shutdown", &Config::drain),
 
       Define("insecure", kSwitch,
- "Allow non-loopback addresses without TLS, and admit every caller until authentication is enabled", &Config::insecure),
+             "Allow non-loopback addresses without TLS, and admit every caller until "
+             "authentication is enabled",
+             &Config::insecure),
       Define("tls-certificate", kFile, "Certificate chain presented to clients; enables TLS",
              &Config::tls, &net::TlsFiles::certificate),
       Define("tls-key", kFile, "Private key for --tls-certificate", &Config::tls,
              &net::TlsFiles::key),
-      Define("tls-client-ca", kFile, "CA for verifying client certificates, which are then required", &Config::tls,
+      Define("tls-client-ca", kFile,
+             "CA for verifying client certificates, which are then required", &Config::tls,
              &net::TlsFiles::authority),
       Define("tls-client-certificates", Choice<kClientCertificates>("MODE"),
-             "Client certificate policy: ignored, optional or required; with --tls-client-ca, the default is required",
+             "Client certificate policy: ignored, optional or required; with --tls-client-ca, the "
+             "default is required",
              &Config::client_certificates),
       Define("tls-certificate-users", kSwitch,
              "Authenticate a client as the user in its certificate's common name", &Config::tls,

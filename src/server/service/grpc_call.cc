@@ -17,11 +17,12 @@ constexpr int kKeptResponseBytesMax = 512;
 constexpr std::size_t kLoopGzipBytesMax = 4096;
 
 Credentials CredentialsOf(const rpc::ServerCall& call, const BoundMethod& method) {
-  return {.token = TokenFrom(call.FindMetadata("token"), call.FindMetadata("authorization")),
-          .certificate_name = call.connection().certificate_name,
-          .address = call.connection().address,
-          .node_proof = std::string(call.FindMetadata(cluster::kNodeProofMetadata)),
-          .is_trusted = IsTrustedRequest(call.connection().trust, call.metadata(), method.row.path)};
+  return {
+      .token = TokenFrom(call.FindMetadata("token"), call.FindMetadata("authorization")),
+      .certificate_name = call.connection().certificate_name,
+      .address = call.connection().address,
+      .node_proof = std::string(call.FindMetadata(cluster::kNodeProofMetadata)),
+      .is_trusted = IsTrustedRequest(call.connection().trust, call.metadata(), method.row.path)};
 }
 
 // Identifies the caller, then calls `accept` on the loop or ends the call.

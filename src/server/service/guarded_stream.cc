@@ -36,7 +36,8 @@ void GuardedStream::Receive(std::unique_ptr<google::protobuf::Message> request, 
   if (has_left_) {
     return;
   }
-  if (waiting_.empty() && !stream_.method.needs_check(stream_.credentials.is_trusted) && !handler_->IsBusy()) {
+  if (waiting_.empty() && !stream_.method.needs_check(stream_.credentials.is_trusted) &&
+      !handler_->IsBusy()) {
     stream_.outbox->meter().NoteRequest(*request, "");
     return handler_->Deliver(*request, {});
   }
