@@ -78,7 +78,7 @@ def issue_with_openssl(key: str = EC) -> None:
 def issue_and_renew() -> None:
     issue_with_openssl()
     cert("renew ca.pem node.pem")
-    cert("renew --new-key app.pem")
+    cert("renew app.pem")
 
 
 def verify(authority: str = "ca.pem") -> None:
@@ -166,7 +166,8 @@ def test_mistakes_change_no_file() -> None:
             "renew both": "also holds a key", "renew two": "only one CA",
             "renew --new-key ca": "replace-the-ca", "renew ca --days 30": "raise --days"}.items():
         assert message in refusal(words), words
-    for words in ("node db1", "client", "renew", "client ann --days 0", "renew app --days -1"):
+    for words in ("node db1", "client", "renew", "client ann --days 0", "renew app --days -1",
+                  "renew app --new-key --keep-key"):
         cert(words, exit_code=2)
 
 
@@ -178,12 +179,12 @@ def test_a_renewal_keeps_names_usages_and_the_kind_of_key(key: str) -> None:
         return re.findall(r"Public Key Algorithm.*|Public-Key.*", openssl("x509 -noout -text -in node.pem"))
 
     before, names, old_kind = files(), identity("node.pem") + identity("app.pem"), kind()
-    cert("renew node.pem app.pem --days 500")
+    cert("renew --keep-key node.pem app.pem --days 500")
     assert {name for name, text in files().items() if text != before[name]} == {"node.pem", "app.pem"}
     assert days_left("node.pem") == 500
     verify()
-    cert("renew --new-key node.pem")
-    assert files()["node.key"] != before["node.key"]
+    assert "copy both node.pem and node.key" in cert("renew ca.pem node.pem app.pem")
+    assert {name for name, text in files().items() if text == before[name]} == {"ca.key"}
     assert openssl("pkey -pubout -in node.key") == openssl("x509 -noout -pubkey -in node.pem")
     assert (identity("node.pem") + identity("app.pem"), kind()) == (names, old_kind)
     verify()
@@ -202,11 +203,29 @@ def test_a_renewed_authority_still_verifies_certificates_that_quote_its_serial_n
     openssl("verify -CAfile ca.pem app.pem")
 
 
-def test_a_new_key_that_replaces_no_file_is_pointed_out() -> None:
+def test_a_key_that_is_elsewhere_or_has_a_password_needs_a_flag() -> None:
     issue_with_firn()
-    assert run("cert", "renew", "--new-key", "node").stderr == ""
     os.rename("node.key", "node-key.pem")
-    assert "replace it with the new node.key" in run("cert", "renew", "--new-key", "node").stderr
+    assert "--keep-key" in refusal("renew app node")
+    openssl("pkey -in node-key.pem -aes256 -passout pass:secret -out node.key")
+    assert "has a password" in refusal("renew app node")
+    cert("renew --new-key node")
+    verify()
+
+
+def test_peer_ports_refuse_the_certificate_of_a_balancer() -> None:
+    issue_with_firn()
+    cert("server balancer --host 127.0.0.1")
+    openssl("verify -x509_strict -CAfile ca.pem -purpose sslserver -verify_ip 127.0.0.1 balancer.pem")
+    cert("renew balancer")
+    assert "Client" not in identity("balancer.pem")
+    with Firn(peer_tls_certificate="node.pem", peer_tls_key="node.key", peer_tls_ca="ca.pem") as node:
+        context = ssl.create_default_context(cafile="ca.pem")
+        context.load_cert_chain("balancer.pem", "balancer.key")
+        host, port = node.addresses["peer"].split(":")
+        with pytest.raises(ssl.SSLError, match="unsupported certificate"):
+            with context.wrap_socket(socket.create_connection((host, int(port)), SECONDS_MAX), server_hostname=host) as peer:
+                peer.recv(1)
 
 
 def test_a_renewal_keeps_owner_and_mode_whatever_the_umask() -> None:
@@ -229,10 +248,10 @@ def test_a_renewal_keeps_owner_and_mode_whatever_the_umask() -> None:
 def test_a_half_replaced_pair_is_repaired_by_a_new_key() -> None:
     issue_with_firn()
     shutil.copy("node.key", "app.key")
-    assert "--new-key" in refusal("renew app")
-    cert("renew app --new-key")
+    assert "with a new key" in refusal("renew app --keep-key")
+    cert("renew app")
     os.unlink("app.key")
-    cert("renew app")  # The key may stay on another machine.
+    cert("renew app --keep-key")  # The key may stay on another machine.
     verify()
 
 
@@ -277,7 +296,7 @@ def test_an_intermediate_authority_is_sent_with_its_certificates() -> None:
     issue_intermediate(900, root_days=400)
     cert("node node --host a.db.example.org")
     cert("client app")
-    assert len(cert("renew node").splitlines()) == 2
+    assert cert("renew node").count(": expires") == 2
     verify("root.pem")
     assert "--days 399" in refusal("renew node --days 500")
     assert "intermediate" in refusal("renew --new-key ca")

@@ -166,7 +166,7 @@ Anyone who has the CA's key can create members and administrators. No node needs
   });
 }
 
-// Declares the options and the action that `node` and `client` share.
+// Declares the options and the action that `node`, `server` and `client` share.
 void RunIssuer(const Command& command, const std::string& file, AuthorityFiles::Issuer issue) {
   const auto& ca = CaOption(command);
   const auto& days = DaysOption(command, "Lifetime", kCertificateLifetime);
@@ -184,12 +184,27 @@ void AddNodeCertificateCommand(const Command& cert) {
   firn cert node db1.pem --host db1.example.org --host 127.0.0.1
   firn cert node pods.pem --host '*.firn.db.svc.cluster.local'
 
-List the hosts that the node advertises, and any other name by which clients reach it.)");
+List the hosts that the node advertises, and any other name by which clients reach it.
+Whoever has its key can act as a member, so give a load balancer `firn cert server` instead.)");
   const auto& file = node.Required("FILE", "Certificate to create, such as db1.pem");
   const auto& hosts = node.Required<std::vector<std::string>>(
       "--host", "Host name or IP address, without a port (repeatable)");
   RunIssuer(node, file, [&hosts](const net::PemPair& authority, net::Validity validity) {
     return net::IssueHostCertificate(authority, hosts, validity);
+  });
+}
+
+void AddServerCertificateCommand(const Command& cert) {
+  const Command server =
+      cert.Add("server", "Issue a certificate for a load balancer or proxy", R"(Examples:
+  firn cert server balancer.pem --host db.example.org
+
+The certificate proves the hosts to clients. It can act neither as a node nor as a user.)");
+  const auto& file = server.Required("FILE", "Certificate to create, such as balancer.pem");
+  const auto& hosts = server.Required<std::vector<std::string>>(
+      "--host", "Host name or IP address, without a port (repeatable)");
+  RunIssuer(server, file, [&hosts](const net::PemPair& authority, net::Validity validity) {
+    return net::IssueServerCertificate(authority, hosts, validity);
   });
 }
 
@@ -212,38 +227,45 @@ The file's name without its extension is the user's name. The certificate cannot
 void AddRenewCommand(const Command& cert) {
   const Command renew = cert.Add("renew", "Renew certificates in place", R"(Examples:
   firn cert renew db1.pem app.pem
-  firn cert renew --new-key app.pem
   firn cert renew ca.pem                            extends the CA, whose certificates stay valid
+
+A certificate gets a new key, so copy both files to where they are used. A CA keeps its key. Running
+nodes use the new files within a second, once the certificate and the key match.
 
 A certificate keeps its names and usages, and its files keep their owner and mode. It may have
 expired, or come from another tool. Its issuer must be in the CA's file. If that file holds several
-CAs, the CA's key chooses which one signs. Running nodes use the new files within a second.
-
-Never renew a revoked certificate without --new-key: the renewed one is not revoked.)");
+CAs, the CA's key chooses which one signs.)");
   const auto& files = renew.Required<std::vector<std::string>>("FILE", "Certificates to renew");
   const auto& ca = CaOption(renew);
   const auto& days = DaysOption(
       renew,
       "Lifetime from now; by default 365, 3650 for a root CA, and as before for an intermediate CA",
       {});
-  const bool& has_new_key = renew.Flag("--new-key", "Also replace each key with a new one");
+  const bool& has_new_key =
+      renew.Flag("--new-key",
+                 "Also replace a key that is missing, has a password, or is an intermediate CA's");
+  const bool& keeps_key =
+      renew.Flag("--keep-key", "Keep each key, which undoes a revocation of its certificate");
+  renew.argument("--keep-key").Excludes({"--new-key"});
   renew.Run([&]() -> Result<int> {
-    std::vector<CertificatePaths> all;
+    std::optional<net::RenewedKey> wanted;
+    if (has_new_key || keeps_key) {
+      wanted = has_new_key ? net::RenewedKey::kNew : net::RenewedKey::kSame;
+    }
+    std::vector<std::pair<CertificatePaths, net::RenewedKey>> all;
     for (const std::string& file : files) {
-      FIRN_TRY_ASSIGN(all.emplace_back(), CertificatePaths::Of(file));
+      FIRN_TRY_ASSIGN(CertificatePaths paths, CertificatePaths::Of(file));
+      FIRN_TRY_ASSIGN(const net::RenewedKey key, ChooseRenewedKey(paths, wanted));
+      all.emplace_back(std::move(paths), key);
     }
     FIRN_TRY_ASSIGN(AuthorityFiles authority, AuthorityFiles::Load(ca));
-    for (const CertificatePaths& paths : all) {
-      const bool had_key = PathExists(paths.key);
-      FIRN_TRY(authority.Renew(paths,
-                               days == 0 ? std::nullopt : std::optional(std::chrono::days(days)),
-                               has_new_key ? net::RenewedKey::kNew : net::RenewedKey::kSame));
+    for (const auto& [paths, key] : all) {
+      FIRN_TRY(authority.Renew(
+          paths, days == 0 ? std::nullopt : std::optional(std::chrono::days(days)), key));
       FIRN_TRY(PrintCertificates(paths.certificate));
-      if (has_new_key && !had_key) {
-        std::fprintf(stderr,
-                     "firn cert renew: warning: the old key of %s is elsewhere, and no longer "
-                     "matches: replace it with the new %s\n",
-                     paths.certificate.c_str(), paths.key.c_str());
+      if (key == net::RenewedKey::kNew) {
+        std::printf("%s: has a new key: copy both %s and %s\n", paths.certificate.c_str(),
+                    paths.certificate.c_str(), paths.key.c_str());
       }
     }
     return kOk;
@@ -279,6 +301,7 @@ NAME alone stands for NAME.pem. Only `firn cert renew` replaces files.)");
   AddDevCommand(cert);
   AddCaCommand(cert);
   AddNodeCertificateCommand(cert);
+  AddServerCertificateCommand(cert);
   AddClientCertificateCommand(cert);
   AddRenewCommand(cert);
   AddShowCertificateCommand(cert);

@@ -15,13 +15,13 @@
 #include "base/text/url_secrets.h"
 #include "cli/common/command_output.h"
 #include "cli/common/path_kind.h"
+#include "env/posix_descriptor.h"
+#include "env/posix_file_system.h"
 #include "env/text_file.h"
 #include "net/tls/certificate_summary.h"
 
 namespace firn::cli {
 namespace {
-
-constexpr mode_t kKeyMode = 0600;
 
 Error Refused(const std::string& why) { return {ErrorCode::kInvalidArgument, why}; }
 
@@ -37,11 +37,12 @@ Result<std::vector<net::CertificateSummary>> Summarize(const std::string& path,
 // Writes both files before it names either, so that a full disk leaves no half of a pair. Without
 // a key, it writes only the certificate.
 Result<void> WritePair(const CertificatePaths& paths, const net::PemPair& pair,
-                       OutputOptions options) {
-  FIRN_TRY_ASSIGN(CommandOutput certificate, CommandOutput::Open(paths.certificate, options));
+                       const OutputOptions& options) {
+  OutputOptions for_all = options;
+  for_all.creation.mode = posix::kFileMode;
+  FIRN_TRY_ASSIGN(CommandOutput certificate, CommandOutput::Open(paths.certificate, for_all));
   FIRN_TRY(certificate.Append(pair.certificate));
   if (!pair.key.empty()) {
-    options.creation.mode = kKeyMode;
     FIRN_TRY(CommandOutput::WriteWhole(paths.key, pair.key, options));
   }
   Result<void> finished = certificate.Finish();
@@ -64,7 +65,7 @@ Result<void> CheckKeptKey(const CertificatePaths& paths, const std::string& pem)
   if (key && !key->contains("ENCRYPTED") &&
       !net::KeyMatchesCertificate({.certificate = pem, .key = *key})) {
     return Refused(paths.key + " is not the key of " + paths.certificate +
-                   ": pass --new-key to replace both");
+                   ": renew it with a new key to replace both");
   }
   return {};
 }
@@ -141,6 +142,29 @@ Result<void> SaveNewPair(const CertificatePaths& paths, const net::PemPair& pair
   return WritePair(paths, pair, {});
 }
 
+Result<net::RenewedKey> ChooseRenewedKey(const CertificatePaths& paths,
+                                         std::optional<net::RenewedKey> wanted) {
+  FIRN_TRY_ASSIGN(const std::string pem, ReadTextFile(paths.certificate));
+  FIRN_TRY_ASSIGN(const auto summaries, Summarize(paths.certificate, pem));
+  if (pem.contains("PRIVATE KEY-----")) {
+    return Refused(paths.certificate +
+                   " also holds a key, which a renewal would lose: move it to " + paths.key);
+  }
+  if (wanted || summaries.front().is_authority || summaries.front().is_self_signed) {
+    return wanted.value_or(net::RenewedKey::kSame);
+  }
+  if (!PathExists(paths.key)) {
+    return Refused("the key of " + paths.certificate + " is not in " + paths.key +
+                   ": pass --new-key to write a new key there, or --keep-key");
+  }
+  FIRN_TRY_ASSIGN(const std::string key, ReadTextFile(paths.key));
+  if (key.contains("ENCRYPTED")) {
+    return Refused(paths.key +
+                   " has a password, and a new key would have none: pass --new-key or --keep-key");
+  }
+  return net::RenewedKey::kNew;
+}
+
 Result<AuthorityFiles> AuthorityFiles::Load(const std::string& name) {
   AuthorityFiles files;
   FIRN_TRY_ASSIGN(files.paths_, CertificatePaths::Of(name));
@@ -189,10 +213,6 @@ Result<void> AuthorityFiles::Renew(const CertificatePaths& paths,
   FIRN_TRY_ASSIGN(const std::string pem, ReadTextFile(paths.certificate));
   FIRN_TRY_ASSIGN(const auto summaries, Summarize(paths.certificate, pem));
   const net::CertificateSummary& old = summaries.front();
-  if (pem.contains("PRIVATE KEY-----")) {
-    return Refused(paths.certificate +
-                   " also holds a key, which a renewal would lose: move it to " + paths.key);
-  }
   // Otherwise anyone who can write the file could have any name signed.
   if (!net::IsSignedByAny(pem, pem_)) {
     return Refused(paths.certificate + " was issued by \"" + Printable(old.issuer) +

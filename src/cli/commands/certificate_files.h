@@ -33,6 +33,12 @@ Result<std::string> DescribeCertificates(const std::string& path);
 // Fails with kAlreadyExists if either file exists. Only its owner can read the key.
 Result<void> SaveNewPair(const CertificatePaths& paths, const net::PemPair& pair);
 
+// Decides for a renewal whose flags may leave that open. A CA keeps its key, and any other
+// certificate gets a new one, because its old key may have leaked. Fails if replacing the key would
+// leave the old one in use, or drop its password.
+Result<net::RenewedKey> ChooseRenewedKey(const CertificatePaths& paths,
+                                         std::optional<net::RenewedKey> wanted);
+
 class AuthorityFiles {
  public:
   // May ask on the terminal for the password of an encrypted key.

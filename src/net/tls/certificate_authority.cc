@@ -37,6 +37,7 @@ using Extension = std::unique_ptr<X509_EXTENSION, FreeWith<X509_EXTENSION_free>>
 using KeyContext = std::unique_ptr<EVP_PKEY_CTX, FreeWith<EVP_PKEY_CTX_free>>;
 using BigNumber = std::unique_ptr<BIGNUM, FreeWith<BN_free>>;
 
+constexpr const char* kNodeUsages = "serverAuth,clientAuth";
 constexpr long kHourSeconds = 3600;
 constexpr int kSerialBits = 127;
 constexpr std::size_t kHostBytesMax = 253;
@@ -212,7 +213,6 @@ Result<PemPair> IssueForHosts(const PemPair& authority, Request request,
   for (const std::string& host : hosts) {
     FIRN_TRY(AddHost(*request.alternative_names, host));
   }
-  request.extended_key_usage = "serverAuth,clientAuth";
   return Issue(request, &signer);
 }
 
@@ -285,7 +285,18 @@ Result<PemPair> IssueHostCertificate(const PemPair& authority,
   return IssueForHosts(authority,
                        {.common_name = "firn-node",
                         .hours = validity.hours,
-                        .alternative_names = Names(sk_GENERAL_NAME_new_null())},
+                        .alternative_names = Names(sk_GENERAL_NAME_new_null()),
+                        .extended_key_usage = kNodeUsages},
+                       hosts);
+}
+
+Result<PemPair> IssueServerCertificate(const PemPair& authority,
+                                       const std::vector<std::string>& hosts, Validity validity) {
+  return IssueForHosts(authority,
+                       {.common_name = "firn-server",
+                        .hours = validity.hours,
+                        .alternative_names = Names(sk_GENERAL_NAME_new_null()),
+                        .extended_key_usage = "serverAuth"},
                        hosts);
 }
 
@@ -303,7 +314,8 @@ Result<PemPair> IssueNodeCertificate(const PemPair& authority, NodeId node,
       authority,
       {.common_name = "firn node" + (is_one ? " " + std::to_string(node.value) : ""),
        .hours = validity.hours,
-       .alternative_names = std::move(names)},
+       .alternative_names = std::move(names),
+       .extended_key_usage = kNodeUsages},
       all_hosts);
 }
 

@@ -41,6 +41,10 @@ Result<UnlockedAuthority> UnlockAuthority(const PemPair& files);
 // with a wildcard.
 Result<PemPair> IssueHostCertificate(const PemPair& authority,
                                      const std::vector<std::string>& hosts, Validity validity);
+// For a server that is no member, such as a load balancer. It lacks the usage clientAuth, so peer
+// ports refuse it, and it can sign no request to join.
+Result<PemPair> IssueServerCertificate(const PemPair& authority,
+                                       const std::vector<std::string>& hosts, Validity validity);
 // For development: also covers localhost, 127.0.0.1 and ::1. A nonzero `node` restricts the
 // certificate to that node.
 Result<PemPair> IssueNodeCertificate(const PemPair& authority, NodeId node,
