@@ -433,7 +433,11 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
   runtime_ = std::make_unique<ApiRuntime>(
       node, ApiRuntime::Options{.worker_threads = WorkerThreadsOf(config_),
                                 .peer_tls = certificates_.for_peers(),
-                                .tokens = {clock_, jwt, config_.etcd_token_ttl},
+                                .tokens = {.clock = clock_,
+                                           .jwt = jwt,
+                                           .ttl = config_.etcd_token_ttl,
+                                           .refuses_endless_tokens = config_.refuses_endless_tokens,
+                                           .has_peer_tls = certificates_.for_peers().is_on()},
                                 .serves_etcd = cluster_.serves_etcd,
                                 .probe_level = probe,
                                 .has_archive = archive_ != nullptr});

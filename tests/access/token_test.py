@@ -92,7 +92,7 @@ def test_a_watch_outlives_its_token_but_not_its_password(kind: str, start_guarde
     reader = Caller(guarded.token_of("reader"))
     with reader.watch(guarded.etcd, key=b"a/named") as watch:
         assert not next(watch).canceled
-        until(lambda: read_error(guarded, reader.token) == INVALID, "the token expires")
+        until(lambda: read_error(guarded, reader.token) == INVALID, "the token expires", interval=5.1)
         guarded.root.token = guarded.token_of("root")
         guarded.must(AUTH + "RoleAdd", name="unrelated")
         guarded.must(KV + "Put", key=b"a/named")
@@ -100,6 +100,39 @@ def test_a_watch_outlives_its_token_but_not_its_password(kind: str, start_guarde
         guarded.must(AUTH + "UserChangePassword", name="reader", password="new")
         guarded.must(KV + "Put", key=b"a/named")
         assert next(watch).canceled
+
+
+def test_a_token_expires_after_its_last_use_except_for_a_join(start_guarded: Any, start_node: Any,
+                                                              tmp_path: pathlib.Path) -> None:
+    guarded = start_guarded(has_users=False, etcd_token_ttl="5s")
+    guarded.must(AUTH + "AuthEnable")
+    busy, idle = guarded.token_of("reader"), guarded.token_of("root")
+    end = time.time() + 6.1
+
+    def has_outlived_its_first_deadline() -> bool:
+        is_late = time.time() > end
+        assert read_error(guarded, busy) == ""
+        return is_late
+
+    until(has_outlived_its_first_deadline, "the first deadline", interval=0.2)
+    assert read_error(guarded, idle) == INVALID
+    (tmp_path / "token").write_text(idle)
+    start_node(join=guarded.own, join_token_file=tmp_path / "token")
+    assert read_error(guarded, idle) == INVALID
+
+
+def test_a_chosen_lifetime_refuses_tokens_that_have_none(start_guarded: Any) -> None:
+    guarded = start_guarded(etcd_token_ttl="0s")
+    [node], endless = guarded.nodes, guarded.tokens["root"]
+    node.stop()
+    del node.settings["etcd_token_ttl"]
+    node.start()
+    until(lambda: read_error(guarded, endless) == "", "the default accepts the token", node)
+    assert guarded.token_of("root") != endless
+    node.stop()
+    node.settings["etcd_token_ttl"] = "1h"
+    node.start()
+    until(lambda: read_error(guarded, endless) == INVALID, "the token is refused", node)
 
 
 @pytest.mark.parametrize("options, error", [

@@ -42,7 +42,7 @@ def test_a_password_renews_the_token():
             assert command.stdout.read(1)  # It now waits for room in the pipe.
         later = run("etcd", "token", *user).stdout.strip()
         until(lambda: try_run("get", "row00000", "--endpoints", address, "--token", later).returncode == 4,
-              "the tokens expire", interval=0.2)
+              "the tokens expire", interval=3.1)  # Each use renews the token.
         for command in commands:
             said = command.communicate(timeout=COMMAND_SECONDS_MAX)[1].decode()
             assert command.returncode == 0 and "token" not in said, (command.args, said)

@@ -10,7 +10,10 @@
 namespace firn::cli {
 
 void AddEtcdTokenCommand(const Command& parent) {
-  const Command token = parent.Add("token", "Log in and print an auth token");
+  const Command token = parent.Add(
+      "token", "Log in and print an auth token",
+      R"(The token expires once it is idle for the nodes' etcd-token-ttl. Give a scheduled job a client
+certificate instead, or a URL with a password in FIRN_ENDPOINTS.)");
   RunLoggedIn(
       token, std::chrono::seconds(30),
       [](EtcdConnection& connection) -> Result<int> {

@@ -386,6 +386,7 @@ class FlagTranslator {
     result_.sources.defaults = {
         {"listen", NativeAddressFor(Get("listen-client-urls"))},
         {"http-listen", ""},
+        {"etcd-token-ttl", "5m"},
         // etcd's stores are small, and share their machine with a control plane.
         {"memtable", "8MiB"},
         {"log-kept", "16MiB"},

@@ -3,7 +3,6 @@
 
 #include <openssl/crypto.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -145,6 +144,19 @@ Result<Access> AccessControl::Identify(const Credentials& caller, bool is_admitt
   return claims ? AccessByClaims(*claims, known, is_admitted) : Access(Access::Denial::kBadToken);
 }
 
+Result<Access> AccessControl::IdentifyJoiner(const Credentials& caller) const {
+  if (!is_on() || caller.token.empty() || tokens_.has_peer_tls) {
+    return Identify(caller);
+  }
+  FIRN_TRY_ASSIGN(const Known known, Get());
+  FIRN_TRY_ASSIGN(std::optional<TokenClaims> claims, ClaimsOf(caller.token, known));
+  if (!claims) {
+    return Access(Access::Denial::kBadToken);
+  }
+  claims->deadline = nullptr;
+  return AccessByClaims(*claims, known, /*is_admitted=*/false);
+}
+
 Access AccessControl::AccessByCertificate(const std::string& name, const Known& known) {
   return known.state->users.contains(name) ? Access(known.state, known.revision, name)
                                            : Access(Access::Denial::kNobody);
@@ -152,8 +164,10 @@ Access AccessControl::AccessByCertificate(const std::string& name, const Known& 
 
 Access AccessControl::AccessByClaims(const TokenClaims& claims, const Known& known,
                                      bool is_admitted) const {
-  const auto now = std::chrono::floor<std::chrono::seconds>(tokens_.clock.UnixNow());
-  if (!is_admitted && (now < claims.not_before || now >= claims.expires)) {
+  const std::chrono::milliseconds exact_now = tokens_.clock.UnixNow();
+  const auto now = std::chrono::floor<std::chrono::seconds>(exact_now);
+  const bool is_idle = claims.deadline != nullptr && !claims.deadline->Use(exact_now, tokens_.ttl);
+  if (!is_admitted && (is_idle || now < claims.not_before || now >= claims.expires)) {
     return Access(Access::Denial::kBadToken);
   }
   if (!is_admitted && claims.auth_revision < known.revision) {
@@ -201,9 +215,6 @@ Result<std::optional<TokenClaims>> AccessControl::Verify(const std::string& toke
   }
   const std::string signature = parts->signature.substr(0, kTokenSignatureBytes);
   const std::string expiry = parts->signature.substr(signature.size());
-  if (expiry.empty() && tokens_.ttl.count() != 0) {
-    return std::optional<TokenClaims>();
-  }
   const std::string bytes = SignedBytes(*known.state, parts->user) + expiry;
   TokenClaims claims{.user = parts->user};
   FIRN_TRY_ASSIGN(const bool is_signed, keys_.Verify(parts->node, kTokenContext, bytes, signature));
@@ -215,17 +226,18 @@ Result<std::optional<TokenClaims>> AccessControl::Verify(const std::string& toke
     return was_signed ? std::optional(std::move(claims)) : std::nullopt;
   }
   if (!expiry.empty()) {
-    claims.expires = std::chrono::seconds(static_cast<std::int64_t>(Decoder(expiry).Varint()));
+    const std::chrono::seconds first(static_cast<std::int64_t>(Decoder(expiry).Varint()));
+    claims.deadline = idle_tokens_.DeadlineOf(token, first);
+  } else if (tokens_.refuses_endless_tokens) {
+    claims.deadline = std::make_shared<TokenDeadline>(std::chrono::seconds(0));
   }
   return std::optional(std::move(claims));
 }
 
 Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
                                               const std::string& user) const {
-  constexpr std::chrono::milliseconds kCentury = std::chrono::years(100);  // Avoids overflow.
   const std::chrono::milliseconds ttl = tokens_.jwt ? tokens_.jwt->ttl() : tokens_.ttl;
-  const auto expires =
-      std::chrono::ceil<std::chrono::seconds>(tokens_.clock.UnixNow() + std::min(ttl, kCentury));
+  const std::chrono::seconds expires = DeadlineAfter(tokens_.clock.UnixNow(), ttl);
   if (tokens_.jwt) {
     return tokens_.jwt->Sign({.user = user,
                               .expires = expires,

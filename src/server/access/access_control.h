@@ -2,9 +2,10 @@
 //
 // Identifies callers once auth is enabled (etcd/auth.h). A caller presents a token obtained with a
 // password, or a certificate that names a user. The issuing node signs tokens with its own key
-// (node_keys.h). Every member accepts a token until the password changes, auth is re-enabled or the
-// issuer leaves the cluster. A store, backup or export is not enough to forge one. Alternatively,
-// tokens are JWTs signed with the operator's key (jwt.h). Thread-safe.
+// (node_keys.h). Every member accepts a token until it has been idle for too long (idle_tokens.h),
+// the password changes, auth is re-enabled or the issuer leaves the cluster. A store, backup or
+// export is not enough to forge one. Alternatively, tokens are JWTs signed with the operator's key
+// (jwt.h). Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -23,6 +24,7 @@
 #include "replica/replica.h"
 #include "server/access/access.h"
 #include "server/access/credentials.h"
+#include "server/access/idle_tokens.h"
 #include "server/access/jwt.h"
 #include "server/member/cluster_level.h"
 
@@ -34,6 +36,8 @@ class AccessControl {
     const Clock& clock;
     std::optional<JwtCodec> jwt;    // If set, only JWTs are issued and accepted.
     std::chrono::milliseconds ttl;  // For other tokens; 0 means no expiry.
+    bool refuses_endless_tokens = false;
+    bool has_peer_tls = false;
   };
   // The referenced objects must outlive this one.
   AccessControl(const Replica& replica, cluster::NodeKeys& keys, ClusterLevel& level,
@@ -46,6 +50,10 @@ class AccessControl {
   // token has expired or its issuer has left. May fail with kCorruption or kIo.
   Result<Access> Identify(const Credentials& caller, bool is_admitted = false) const
       FIRN_EXCLUDES(mutex_);
+  // Like Identify, for a request to add a member. Without peer TLS, a node's only credential is a
+  // token that may have been idle for months, so idleness does not matter then. That opens nothing:
+  // the new member must also reach the peer port, which believes any caller that it admits.
+  Result<Access> IdentifyJoiner(const Credentials& caller) const FIRN_EXCLUDES(mutex_);
   // Like Identify, but returns nullopt instead of reading the store or verifying a signature. For
   // event loops: it takes no shared lock for a caller whom this thread has seen.
   std::optional<Access> IdentifyInMemory(const Credentials& caller, bool is_admitted) const
@@ -105,6 +113,7 @@ class AccessControl {
   mutable Known known_ FIRN_GUARDED_BY(mutex_);
   mutable Mutex verified_mutex_;
   mutable Verified verified_ FIRN_GUARDED_BY(verified_mutex_);
+  mutable IdleTokens idle_tokens_;
   mutable Striped<ThreadCache> thread_caches_;
 };
 

@@ -64,14 +64,18 @@ struct Finding {
 // `may_wait` is false.
 std::optional<Result<Finding>> Examine(const AccessGuard::Setup& setup,
                                        const AccessGuard::Question& question, bool may_wait) {
+  const bool is_join = question.method.rule.who == Who::kAdministratorOrMember &&
+                       question.method.name == "firn.v1.ClusterService/AddMember";
   std::optional<Access> cached =
-      may_wait ? std::nullopt
-               : setup.control.IdentifyInMemory(question.credentials, question.is_admitted);
+      may_wait || is_join
+          ? std::nullopt
+          : setup.control.IdentifyInMemory(question.credentials, question.is_admitted);
   if (!may_wait && !cached) {
     return std::nullopt;
   }
-  Result<Access> access = cached
-                              ? *std::move(cached)
+  Result<Access> access = cached ? *std::move(cached)
+                          : is_join
+                              ? setup.control.IdentifyJoiner(question.credentials)
                               : setup.control.Identify(question.credentials, question.is_admitted);
   if (!access) {
     return Result<Finding>(access.error());

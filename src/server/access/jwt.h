@@ -15,6 +15,8 @@
 
 namespace firn::server {
 
+class TokenDeadline;
+
 // What a token of any kind asserts. Times count from the Unix epoch.
 struct TokenClaims {
   std::string user;
@@ -22,6 +24,7 @@ struct TokenClaims {
   std::chrono::seconds expires = std::chrono::seconds::max();
   std::uint64_t auth_revision = UINT64_MAX;  // The last one at which the token is valid.
   std::string login{};  // In a JWT that Firn issued: changes with the user's password.
+  std::shared_ptr<TokenDeadline> deadline{};  // Of a simple token that expires when it is idle.
 };
 
 class JwtCodec {

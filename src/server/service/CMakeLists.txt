@@ -13,7 +13,7 @@ if(FIRN_TESTS)
     method_table_test.cc outbox_test.cc request_key_test.cc standard_services_test.cc
     stream_watch_test.cc ../../cluster/member/node_keys_test.cc
     ../../cluster/member/node_proof_test.cc ../access/access_control_test.cc
-    ../access/access_log_test.cc ../access/user_token_test.cc
+    ../access/access_log_test.cc ../access/idle_tokens_test.cc ../access/user_token_test.cc
     ../firn/backup_test.cc ../firn/kv_service_test.cc ../firn/member_authority_test.cc
     ../firn/operator_validation_test.cc ../firn/page_token_test.cc ../firn/scan_pins_test.cc
     ../firn/scan_test.cc ../firn/usage_test.cc ../firn/write_validation_test.cc
