@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(env
   SOURCES alarm.cc cgroup.cc descriptor_table.cc directory_watch.cc file_calls.cc file_system.cc
-    one_shot_event.cc parallel.cc posix_descriptor.cc posix_direct_file.cc
+    one_shot_event.cc parallel.cc posix_creation.cc posix_descriptor.cc posix_direct_file.cc
     posix_file_system.cc posix_log_file.cc posix_readable_file.cc socket_set.cc thread_calls.cc
     thread_group.cc thread_scheduler.cc two_slot_file.cc url.cc usable_cpus.cc
     volatile_file_system.cc

@@ -24,6 +24,7 @@
 #include "env/descriptor_table.h"
 #include "env/file_calls.h"
 #include "env/file_system.h"
+#include "env/posix_creation.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {
@@ -237,6 +238,8 @@ class PosixSlottedFile final : public SlottedFile {
 
 class PosixFiles final : public FileSystem {
  public:
+  explicit PosixFiles(std::string model = {}) : model_(std::move(model)) {}
+
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override {
     return OpenReadableFile(path);
   }
@@ -246,13 +249,12 @@ class PosixFiles final : public FileSystem {
   }
 
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
-    FIRN_TRY_ASSIGN(Descriptor descriptor,
-                    OpenDescriptor("create", path, O_WRONLY | O_CREAT | O_EXCL));
+    FIRN_TRY_ASSIGN(Descriptor descriptor, CreateFile("create", path, O_WRONLY | O_EXCL));
     return {std::make_unique<PosixAppendableFile>(path, std::move(descriptor))};
   }
 
   Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override {
-    FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("open", path, O_WRONLY | O_CREAT));
+    FIRN_TRY_ASSIGN(Descriptor descriptor, CreateFile("open", path, O_WRONLY));
     return {std::make_unique<PosixSlottedFile>(path, std::move(descriptor))};
   }
 
@@ -277,8 +279,7 @@ class PosixFiles final : public FileSystem {
   Result<std::vector<std::string>> List(const std::string& directory) override;
 
   Result<void> CreateDirectory(const std::string& path) override {
-    constexpr mode_t kMode = 0755;
-    FIRN_TRY(Check(::mkdir(path.c_str(), kMode), "create directory", path));
+    FIRN_TRY(CreateDirectoryLike(model_, path));
     Result<void> synced = SyncDirectoryAt(ParentOf(path));
     if (!synced) {
       ::rmdir(path.c_str());  // Otherwise a retry would find that it already exists.
@@ -291,7 +292,7 @@ class PosixFiles final : public FileSystem {
   }
 
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    FIRN_TRY_ASSIGN(Descriptor file, OpenDescriptor("lock", path, O_RDWR | O_CREAT));
+    FIRN_TRY_ASSIGN(Descriptor file, CreateFile("lock", path, O_RDWR));
     struct flock request = LockRangeBeyondEof(F_WRLCK);
     if (RetryOnEintr([&] { return ::fcntl(file.get(), F_OFD_SETLK, &request); }) != 0) {
       if (errno == EAGAIN || errno == EACCES) {
@@ -351,6 +352,13 @@ class PosixFiles final : public FileSystem {
     }
     return {};
   }
+
+  Result<Descriptor> CreateFile(std::string_view operation, const std::string& path,
+                                int flags) const {
+    return CreateFileLike(model_.empty() ? DefaultModelOf(path) : model_, operation, path, flags);
+  }
+
+  const std::string model_;  // If empty, files have their default model, and directories none.
 };
 
 Result<std::vector<std::string>> PosixFiles::List(const std::string& directory) {
@@ -380,6 +388,11 @@ Result<std::vector<std::string>> PosixFiles::List(const std::string& directory) 
 }
 
 }  // namespace
+
+std::shared_ptr<FileSystem> FileSystemWithModel(std::string model) {
+  return std::make_shared<PosixFiles>(std::move(model));
+}
+
 }  // namespace firn::posix
 
 namespace firn {
@@ -410,7 +423,7 @@ Result<void> ReplaceFile(const std::string& path, std::string_view content,
   {
     FIRN_TRY_ASSIGN(const posix::Descriptor file,
                     posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_EXCL,
-                                          mode.value_or(posix::kFileMode)));
+                                          mode.value_or(S_IRUSR | S_IWUSR)));
     if (mode && ::fchmod(file.get(), *mode) != 0) {
       return posix::SystemError("change the permissions of", draft, errno);
     }

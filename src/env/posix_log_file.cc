@@ -51,6 +51,7 @@
 #include "base/page.h"
 #include "env/file_calls.h"
 #include "env/log_buffer.h"
+#include "env/posix_creation.h"
 #include "env/posix_descriptor.h"
 #include "env/prewrite_policy.h"
 
@@ -430,7 +431,8 @@ Result<void> RenameToNew(const std::string& from, const std::string& to) {
 
 Result<std::unique_ptr<LogFile>> CreateLogFile(const std::string& path, std::uint64_t capacity,
                                                WalAppend mode) {
-  FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("create", path, O_RDWR | O_CREAT | O_EXCL));
+  FIRN_TRY_ASSIGN(Descriptor descriptor,
+                  CreateFileLike(DefaultModelOf(path), "create", path, O_RDWR | O_EXCL));
   auto filled = Fill(descriptor.get(), path, capacity);
   if (!filled) {
     ::unlink(path.c_str());

@@ -136,13 +136,13 @@ def test_unfit_outputs_are_refused() -> None:
         assert b"is a terminal" in backup("/dev/fd/1", stdout=terminal, exit_code=2).stderr
 
 
-def test_a_backup_over_a_public_file_is_private() -> None:
-    for _ in range(2):
-        dump("file", "--force")
-        assert mode_of("file") == 0o644
+@pytest.mark.parametrize("writer", [dump, backup])
+def test_a_copy_is_private_even_over_a_public_file(writer: Writer) -> None:
+    writer("file")
+    assert mode_of("file") == 0o600
     for mode in (0o644, 0o664, 0o666):
         os.chmod("file", mode)
-        backup("file", "--force")
+        writer("file", "--force")
         assert mode_of("file") == 0o600
 
 

@@ -12,6 +12,7 @@
 #include "archive/stores/objects.h"
 #include "base/check.h"
 #include "base/random.h"
+#include "env/posix_creation.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "env/url.h"
@@ -340,7 +341,9 @@ Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& direc
     return std::rename(from.c_str(), to.c_str()) == 0 ? Result<void>()
                                                       : posix::SystemError("rename to", to, errno);
   };
-  return {std::make_shared<DirectoryStore>(PosixFileSystem(), std::move(path), rename)};
+  // The store's directory is no model, because it may be an open one that existed before.
+  auto files = posix::FileSystemWithModel(JoinPath(path, kDraftsFolder));
+  return {std::make_shared<DirectoryStore>(std::move(files), std::move(path), rename)};
 }
 
 }  // namespace firn

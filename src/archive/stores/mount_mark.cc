@@ -104,7 +104,7 @@ Result<void> CheckMount(const std::string& url, const MountMark& mark) {
                url +
                    ": the archive has disappeared, and its file system seems not to be mounted: "
                    "mount it. If the archive is lost, create the directory " +
-                   JoinPath(url, kDraftsFolder) + " to upload it again"};
+                   JoinPath(url, kDraftsFolder) + " with mode 700 to upload it again"};
 }
 
 std::shared_ptr<ObjectStore> WithMountCheck(std::shared_ptr<ObjectStore> store, MountMark mark) {

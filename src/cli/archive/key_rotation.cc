@@ -15,7 +15,6 @@
 #include "cli/archive/moment_flags.h"
 #include "cli/common/command_output.h"
 #include "cli/common/paths.h"
-#include "cli/common/private_files.h"
 #include "env/posix_file_system.h"
 #include "replica/restore/archive_catalog.h"
 
@@ -150,7 +149,6 @@ Exit codes: 0 success, 1 failure, 2 usage error.)");
       command.Flag("--keep-old-key", "Keep the old key until a writer starts with the new one");
   const auto& from = FromOption(command);
   command.Run([&, old_key]() -> Result<int> {
-    KeepNewFilesPrivate();
     FIRN_TRY_ASSIGN(const encryption::OptionalKey current, old_key.Read());
     if (!current) {
       std::fputs("firn archive rotate-key: specify the current key with --archive-key-file\n",

@@ -13,7 +13,6 @@
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/prefix_end.h"
-#include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
 #include "cli/common/strict_flag.h"
 #include "cli/store/plaintext_output.h"
@@ -217,11 +216,6 @@ class DumpJob {
     FIRN_TRY(RejectCluster(flags_.path));
     FIRN_TRY_ASSIGN(const transfer::DumpOptions options, flags_.ReadDumpOptions());
     FIRN_TRY_ASSIGN(const KeySpan keys, flags_.ReadSpan(context_));
-    if (command_.kind() == StoreKind::kDirectory) {
-      KeepNewFilesAsPrivateAs(command_.store_flags().directory);
-    } else {
-      KeepNewFilesPrivate();
-    }
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store, command_.Open(context_));
     if (Outcome checked = CheckOtherApi(*store, keys); !std::holds_alternative<int>(checked)) {
       return checked;

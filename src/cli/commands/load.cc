@@ -19,7 +19,6 @@
 #include "cli/common/file_owner.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
-#include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/store_command.h"
@@ -278,7 +277,6 @@ class LoadJob {
     const bool is_new = RequireTarget(directory).has_value();
     const bool exists = ::access(directory.c_str(), F_OK) == 0;
     const std::optional<FileOwner> owner = IntendedOwner(directory);
-    KeepNewFilesAsPrivateAs(directory);
     std::unique_ptr<Store> store;
     if (!is_new) {
       FIRN_TRY_ASSIGN(store, command_.Open(context_, options));

@@ -16,7 +16,6 @@
 #include "cli/common/new_cluster.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
-#include "cli/common/private_files.h"
 #include "cli/common/progress_ticker.h"
 #include "cli/etcd/etcd_data_directory.h"
 #include "replica/node/recovery.h"
@@ -70,7 +69,6 @@ Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
       command.Option("--archive", "URL of the node's archive, for its cold tables");
   const KeyFlag& key_flag = command.New(KeyFlag(command));
   command.Run([&]() -> Result<int> {
-    KeepNewFilesPrivate();
     if (!yes && ::isatty(STDIN_FILENO) == 0) {
       std::fputs("firn recover: standard input is not a terminal; use --yes to confirm\n", stderr);
       return kUsage;

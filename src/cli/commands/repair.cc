@@ -18,7 +18,6 @@
 #include "cli/common/file_owner.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
-#include "cli/common/private_files.h"
 #include "cli/store/plaintext_output.h"
 #include "db/recorded_options.h"
 #include "env/posix_file_system.h"
@@ -111,7 +110,6 @@ int RunRepair(const std::string& from, const std::string& to) {
                               to + ": is inside " + from +
                                   ", which repair never modifies; choose another directory"});
   }
-  KeepNewFilesAsPrivateAs(original.string());
   const Result<server::StopSignals> signals = server::StopSignals::Install();
   if (!signals) {
     return Fail(kRepairVerb, signals.error());

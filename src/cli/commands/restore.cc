@@ -11,7 +11,6 @@
 #include "cli/commands/restore_sources.h"
 #include "cli/common/command_line.h"
 #include "cli/common/path_kind.h"
-#include "cli/common/private_files.h"
 #include "cli/common/strict_flag.h"
 #include "server/stop_signals.h"
 
@@ -67,7 +66,6 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const KeyFlag key_flag(command);
   const HashCheckFlag hash_check(command);
   command.Run([&, archive, key_flag, strict, hash_check]() -> Result<int> {
-    KeepNewFilesPrivate();
     if (!check && directory.empty()) {
       std::fputs("firn restore: specify --data DIR, or --check to verify the backup\n", stderr);
       return kUsage;

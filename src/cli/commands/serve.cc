@@ -361,8 +361,7 @@ transfers leadership, finishes the requests in flight, flushes its memtables and
 signal stops it immediately. SIGHUP reloads the log level and the certificates, but shuts the node
 down if its terminal has closed. A signal that is ignored at startup, as under nohup, stays ignored.
 
-The node creates files with mode 0600 and directories with mode 0700, regardless of the umask. So do
-the commands that back up, restore, recover or export its data.
+The node creates files with mode 0600 and directories with mode 0700, regardless of the umask.
 
 Exit codes: 0 clean shutdown, 1 failure, 2 invalid settings.)");
   AddSettingFlags(serve);

@@ -19,7 +19,7 @@
 namespace firn::cli {
 
 struct FileCreation {
-  mode_t mode = posix::kFileMode;
+  mode_t mode = S_IRUSR | S_IWUSR;
   bool is_rewrite = false;  // The data comes from the replaced file, so its owner is trusted.
   // A replaced file passes on exactly its owner, group, ACL and mode, whatever the umask is. Finish
   // fails if it cannot.

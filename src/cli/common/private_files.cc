@@ -15,13 +15,6 @@ namespace firn::cli {
 
 mode_t KeepNewFilesPrivate() { return ::umask(S_IRWXG | S_IRWXO); }
 
-void KeepNewFilesAsPrivateAs(const std::string& directory) {
-  struct stat status{};
-  if (::stat(directory.c_str(), &status) == 0 && (status.st_mode & S_IRWXO) == 0) {
-    KeepNewFilesPrivate();
-  }
-}
-
 // Restricts the directory first, which immediately blocks access to its contents.
 Result<std::size_t> RestrictToOwner(const std::string& directory) {
   struct stat status{};

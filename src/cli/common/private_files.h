@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps files private to their owner. Cluster data includes every key, plus secrets and password
-// hashes, so only its owner may read it, regardless of the shell's umask. This does not apply to
-// embedded databases, which are often shared with other users on purpose.
+// Keeps a node's files private to their owner, even in a directory or an archive that is open
+// (env/posix_creation.h). Cluster data includes secrets and password hashes.
 #pragma once
 
 #include <sys/types.h>
@@ -17,9 +16,6 @@ namespace firn::cli {
 // Limits new files to 0600 and new directories to 0700. Returns the previous umask. Call it before
 // starting threads.
 mode_t KeepNewFilesPrivate();
-
-// The same, but only if `directory` is itself inaccessible to other users.
-void KeepNewFilesAsPrivateAs(const std::string& directory);
 
 // Recursively removes group and other permissions, and returns the number of entries changed. Skips
 // hidden files, lost+found and the files of other users. Keeps group permissions if the directory

@@ -45,15 +45,6 @@ TEST_F(PrivateFilesTest, NewFilesArePrivateRegardlessOfUmask) {
   EXPECT_EQ(ModeOf(MakeFile(folder + "/file")), 0600U);
 }
 
-TEST_F(PrivateFilesTest, CopiesAreAsPrivateAsTheOriginal) {
-  const std::string open = MakeFolder("open");
-  KeepNewFilesAsPrivateAs(open);
-  EXPECT_EQ(ModeOf(MakeFile(directory_ / "of-open")), 0644U);
-  ASSERT_EQ(::chmod(open.c_str(), 0700), 0);
-  KeepNewFilesAsPrivateAs(open);
-  EXPECT_EQ(ModeOf(MakeFile(directory_ / "of-closed")), 0600U);
-}
-
 TEST_F(PrivateFilesTest, RestrictsADirectoryRecursively) {
   const std::string data = MakeFolder("data");
   const std::string store = MakeFolder("data/store-1");

@@ -19,7 +19,6 @@
 #include "cli/archive/recorded_store.h"
 #include "cli/common/new_cluster.h"
 #include "cli/common/path_kind.h"
-#include "cli/common/private_files.h"
 #include "cluster/member/node_keys.h"
 #include "cluster/membership/standing_files.h"
 #include "cluster/takeover/bolt_file.h"
@@ -245,10 +244,7 @@ Result<posix::Descriptor> PrepareEtcdDataDirectory(const EtcdDataFlags& flags,
                                                    server::Config& config) {
   std::error_code reported_later;
   std::filesystem::create_directories(posix::ParentOf(config.data), reported_later);
-  const mode_t mask = KeepNewFilesPrivate();
-  Result<posix::Descriptor> lock = DataDirectory(flags, config).Prepare();
-  ::umask(mask);  // Serve needs the original one.
-  return lock;
+  return DataDirectory(flags, config).Prepare();
 }
 
 std::string NodeOfDataDirectory(const std::string& directory) {

@@ -14,7 +14,6 @@
 #include "base/text/ascii.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
-#include "cli/common/private_files.h"
 
 namespace firn::cli {
 
@@ -84,7 +83,6 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
   command.argument("--timeout")
       .Help("Timeout in seconds for each response [" + std::to_string(timeout.count()) + "]");
   command.Run([&, command, timeout, user_flag, action = std::move(action)]() -> Result<int> {
-    KeepNewFilesPrivate();
     ClientContext context{.command = command.name(), .streams = {}};
     context.names_only_etcd = command.Has("--endpoint") || command.Has("--etcd-endpoint") ||
                               !ConnectionFlags::HasEndpoints(command);
