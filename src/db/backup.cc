@@ -75,7 +75,7 @@ bool IsPartialBackup(FileSystem& files, const std::string& directory) {
       has_lock = true;
     } else if (name == kSuperFileName || ParseManifestName(name)) {
       has_metadata = true;
-    } else {
+    } else if (name != kEncryptionMarkName) {
       return false;
     }
   }
@@ -107,15 +107,29 @@ Result<std::string> CreateNextDirectory(FileSystem& files, const std::string& fo
   }
 }
 
+// A backup of the library is a database that can be opened, so it cannot be encrypted. Whether
+// plaintext is acceptable depends on the disk that holds the folder, so the folder records that.
+Result<void> CheckFolderTakesPlaintext(FileSystem& files, const std::string& folder) {
+  const std::string consent = JoinPath(folder, "PLAINTEXT");
+  if (files.OpenReadable(consent)) {
+    return {};
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               folder +
+                   ": the database has an archive key, but this backup would not be encrypted: "
+                   "use 'firn backup --archive-key-file', or to allow plaintext, create the file " +
+                   consent};
+}
+
 Result<void> CopyBackup(FileSystem& files, Scheduler& scheduler, const std::string& from,
-                        const std::string& to) {
+                        const std::string& to, bool may_link) {
   FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(files, from));
   // Tables are immutable, so a hard link suffices within one file system.
   std::vector<std::string> unlinked;
   std::uint64_t unlinked_bytes = 0;
   for (const TableName& table : listing.tables) {
     if (const std::string name = Describe(table);
-        !files.Link(JoinPath(from, name), JoinPath(to, name))) {
+        !may_link || !files.Link(JoinPath(from, name), JoinPath(to, name))) {
       FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(JoinPath(from, name)));
       FIRN_TRY_ASSIGN(const std::uint64_t bytes, file->Size());
       unlinked.push_back(name);
@@ -134,6 +148,9 @@ Result<void> CopyBackup(FileSystem& files, Scheduler& scheduler, const std::stri
   for (const ManifestNumber manifest : listing.manifests) {
     const std::string name = ManifestFileName(manifest);
     FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
+  }
+  if (NeedsPlaintextWarning(files, from)) {
+    FIRN_TRY(WriteEncryptionMark(files, to));
   }
   FIRN_TRY(files.SyncDirectory(to));
   FIRN_TRY(CopyFile(files, JoinPath(from, kSuperFileName), files, JoinPath(to, kSuperFileName)));
@@ -175,6 +192,7 @@ Result<std::string> FindNewestBackup(FileSystem& files, const std::string& folde
     std::string directory = JoinPath(folder, name);
     FIRN_TRY_ASSIGN(std::vector<std::string> content, files.List(directory));
     std::erase(content, kLockFileName);
+    std::erase(content, kEncryptionMarkName);
     if (!content.empty() && !IsPartialBackup(files, directory)) {
       return directory;
     }
@@ -186,6 +204,9 @@ Result<BackupInfo> MakeBackup(const EngineState& state, const Version& version,
                               const std::string& folder) {
   FileSystem& files = *state.setup.environment.copies;
   const std::string canonical_path = files.CanonicalPath(folder);
+  if (NeedsPlaintextWarning(*state.setup.environment.files, state.setup.directory)) {
+    FIRN_TRY(CheckFolderTakesPlaintext(files, canonical_path));
+  }
   if (Result<void> created = files.CreateDirectory(canonical_path);
       !created && !files.List(canonical_path)) {
     return std::move(created).error();
@@ -233,12 +254,14 @@ Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::s
     return NotABackup(files, from);
   }
   FIRN_TRY(Superblock::Read(files, from));
-  if (const auto names = files.List(to); names && !names->empty()) {
-    return Error{ErrorCode::kAlreadyExists, to + ": a restored database needs a new directory"};
-  } else if (!names) {
+  const auto names = files.List(to);
+  if (!names) {
     FIRN_TRY(files.CreateDirectory(to));
+  } else if (!names->empty()) {
+    return Error{ErrorCode::kAlreadyExists, to + ": a restored database needs a new directory"};
   }
-  Result<void> copied = CopyBackup(files, scheduler, from, to);
+  // A link keeps its table's mode, which only a new directory is certain to hide from other users.
+  Result<void> copied = CopyBackup(files, scheduler, from, to, /*may_link=*/!names);
   if (!copied) {
     DeleteCopy(files, to);
   }

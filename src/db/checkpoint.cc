@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "db/directory/directory.h"
 #include "db/directory/free_space.h"
+#include "db/directory/plaintext_warning.h"
 #include "sstable/block_checker.h"
 
 namespace firn {
@@ -136,6 +137,9 @@ Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& d
   const FileJobs jobs{
       .count = unlinked.size(), .total_bytes = unlinked_bytes, .memory_bytes = kCopyBufferBytes};
   FIRN_TRY(RunFileJobs(state.file_job_limits(), jobs, copy));
+  if (NeedsPlaintextWarning(*state.setup.environment.files, state.setup.directory)) {
+    FIRN_TRY(WriteEncryptionMark(*files, directory));
+  }
   FIRN_TRY(files->SyncDirectory(directory));
   const auto versions = VersionSet::Fresh(
       files, directory, std::make_shared<TableDirectory>(files, directory, state.memory->cache()));

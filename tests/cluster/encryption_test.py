@@ -11,7 +11,7 @@ import grpc
 import pytest
 
 from archiving import Member, moment, noise, restored
-from program import PROGRAM, run
+from program import PROGRAM, run, try_run
 from servers import NotReady
 from waiting import SECONDS_MAX, until
 
@@ -161,22 +161,30 @@ def test_a_writer_can_return_to_the_old_key_as_the_rotation_advises(node, keys, 
 
 
 @pytest.mark.parametrize("has_key", [True, False])
-def test_each_plaintext_copy_warns_if_its_data_has_a_key(keys, tmp_path, has_key):
+def test_a_plaintext_copy_warns_or_is_refused_if_its_data_has_a_key(keys, tmp_path, has_key):
     outputs = (tmp_path / f"output{number}" for number in itertools.count())
     key, database = [KEY, keys[0]] if has_key else [], tmp_path / "db"
 
     def warns(*command):
         return PLAINTEXT in run(*command, next(outputs)).stderr
 
+    def needs_key(*source):
+        output = next(outputs)
+        run("backup", *source, output, "--plaintext", FIRN_ARCHIVE_KEY_FILE=str(keys[0]))
+        run("restore", output, "--check")
+        backup = try_run("backup", *source, "-", text=False)
+        if backup.returncode != 0:
+            assert not backup.stdout and b"--archive-key-file, or --plaintext" in backup.stderr
+        return backup.returncode != 0
+
     with Member(tmp_path / "node", tmp_path / "archive",
                 archive_key_file=keys[0] if has_key else "") as node:
         node.start().put({"password": "swordfish"})
         client = ["--endpoints", node.addresses["client"]]
         etcd = ["--etcd-endpoint", node.addresses["etcd"]]
-        for command in (["backup", *client], ["dump", "--strict", *client], ["dump", *etcd],
-                        ["etcd", "export", *etcd]):
+        for command in (["dump", "--strict", *client], ["dump", *etcd], ["etcd", "export", *etcd]):
             assert warns(*command) == has_key, command
-        assert not warns("backup", *client, KEY, keys[0])
+        assert needs_key(*client) == has_key
         export = run("etcd", "export", *etcd, next(outputs), FIRN_ARCHIVE_KEY_FILE=str(keys[0]))
         assert (PLAINTEXT if has_key else KEY_IS_UNUSED) in export.stderr
         node.await_archived()
@@ -185,13 +193,14 @@ def test_each_plaintext_copy_warns_if_its_data_has_a_key(keys, tmp_path, has_key
     run("put", "k", "v", "--data", tmp_path / "first", "--create")
     run("backup", tmp_path / "first.firn", "--data", tmp_path / "first", *key)
     run("restore", tmp_path / "first.firn", "--data", database, *key)
-    for command in (["backup", "--data", database], ["dump", "--data", database],
-                    ["restore", database, "--data"], ["repair", database, "--to"],
+    run("restore", database, "--data", tmp_path / "second")
+    assert needs_key("--data", database) == needs_key("--data", tmp_path / "second") == has_key
+    for command in (["dump", "--data", database], ["repair", database, "--to"],
                     ["repair", node.data / "store-1", "--to"]):
         assert warns(*command) == has_key, command
     with Member(tmp_path / "copy") as copy:
         run("restore", tmp_path / "archive", "--data", copy.data, *key)
-        assert warns("backup", "--endpoints", copy.start().addresses["client"]) == has_key
+        assert needs_key("--endpoints", copy.start().addresses["client"]) == has_key
 
 
 def test_a_dump_warns_that_its_key_does_not_encrypt_it(keys, tmp_path):
@@ -246,7 +255,7 @@ def test_backups_are_encrypted_and_rotate(node, keys, tmp_path, scheme):
     run("restore", folder / "friday", "--check", KEY, keys[1])
     run("restore", (folder / "friday").as_uri(), "--check", KEY, keys[1], exit_code=1 if scheme else 0)
     (folder / "cut").write_bytes(joined[:-1])
-    node.firn("backup", folder / "plain")
+    node.firn("backup", folder / "plain", "--plaintext")
     for name, text in ("cut", "fails authentication"), ("plain", "is not encrypted"):
         assert text in run("restore", folder / name, "--data", tmp_path / "no", KEY, keys[1],
                            exit_code=1).stderr

@@ -83,7 +83,7 @@ def test_archive_and_file_are_restored_after_all_is_lost(kubernetes):
     kubernetes.start_bucket()
     first_cluster, in_file = install(kubernetes, "Archive and back up to a bucket")
     kubernetes.run("firn backup backup.firn --archive-key-file archive.key; firn put later yes")
-    kubernetes.run("firn backup plain.firn")
+    kubernetes.run("firn backup plain.firn --plaintext")
     archived = kubernetes.data()
     kubernetes.run("helm uninstall firn -n db --cascade foreground --wait; kubectl -n db delete pvc --all")
 

@@ -339,6 +339,8 @@ def test_a_restore_drill_adds_nothing_to_the_archive(hosts: Hosts) -> None:
     hosts.run("openssl rand -hex 32 > /etc/firn/archive.key; chown firn /etc/firn/archive.key")
     hosts.start(1, archive="/var/lib/archive", archive_key_file="/etc/firn/archive.key",
                 archive_local_limit="1GiB", archive_retention="30d")
+    hosts.run("echo FIRN_ARCHIVE_KEY_FILE=/etc/firn/archive.key > /etc/firn/backup.env")
+    hosts.shell.run("export FIRN_ARCHIVE_KEY_FILE=/etc/firn/archive.key")
     hosts.follow(1, "backup", "Schedule nightly backups")
     hosts.copy_from_backup("Copy a firn.v1 key")
     hosts.run("systemctl stop firn; firn restore /var/lib/archive --data restored "

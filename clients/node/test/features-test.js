@@ -59,13 +59,12 @@ test("a rotation adds or replaces an archive's key", async function (t) {
   }
 })
 
-test('copies of a database that has a key warn of plaintext', async function (t) {
+test('copies of a database that has a key warn of plaintext, or are refused', async function (t) {
   const db = newDatabase(t, { archive: newPath(), archiveKey: randomBytes(32), strict: true })
-  for (const method of ['checkpoint', 'backup']) {
-    const warned = new Promise(resolve => process.once('warning', resolve))
-    await db[method](newPath())
-    t.is((await warned).code, 'FIRN_PLAINTEXT_COPY')
-  }
+  const warned = new Promise(resolve => process.once('warning', resolve))
+  await db.checkpoint(newPath())
+  t.is((await warned).code, 'FIRN_PLAINTEXT_COPY')
+  t.is(await codeOf(db.backup(newPath())), 'FIRN_INVALID_ARGUMENT')
 })
 
 test('malformed tuples are refused', async function (t) {

@@ -23,8 +23,8 @@ from firn.connections import Connection, Connections
 from firn.diagnosis import AttemptFailed
 from firn.methods import Method
 from firn.options import Tls
-from firn.transport import (CLOSED, STREAM_TIMED_OUT, TIMED_OUT, Connector, failure_of,
-                            only_response, warn_of_plaintext)
+from firn.transport import (CLOSED, STREAM_TIMED_OUT, TIMED_OUT, Connector, check_archive_key,
+                            failure_of, only_response)
 
 _CLOSE_WAIT_MAX = 1.0  # A channel that Ctrl-C left locked never closes.
 _SIGNAL_POLL = 0.1  # A signal that another thread receives does not end the main thread's wait.
@@ -192,7 +192,7 @@ class BlockingTransport:
             while (response := wait(lambda: next(call, None), timeout,
                                     STREAM_TIMED_OUT)) is not None:
                 yield response
-            warn_of_plaintext(wait(call.trailing_metadata, timeout, STREAM_TIMED_OUT))
+            check_archive_key(wait(call.trailing_metadata, timeout, STREAM_TIMED_OUT))
 
     async def close(self) -> None:
         """Closing a channel cancels its calls."""

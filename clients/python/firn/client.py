@@ -18,7 +18,7 @@ from firn.fence import Verdict, read_write_id
 from firn.methods import METHODS
 from firn.options import CallOptions, Options, Overrides
 from firn.token_text import read_token
-from firn.transport import GrpcTransport
+from firn.transport import GrpcTransport, HasArchiveKey
 from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
 from firn.views import Text
 
@@ -394,29 +394,40 @@ class Client:
         pass the last response's `until_ns` as `since_ns`."""
         return await self._call(storage_pb2.GetLoadResponse, kwargs, since_ns=since_ns)
 
-    async def Backup(self, *, endpoint: str = "",
+    async def Backup(self, *, plaintext: bool = False, endpoint: str = "",
                      timeout: float | None = 120) -> AsyncGenerator[bytes, None]:
         """Yields the bytes of a backup that has every acknowledged write. The backup is complete if
         no exception is raised.
 
         `timeout` applies to each chunk. The call fails over to another node until its first
-        response.
+        response. The backup is not encrypted, so if the data has an archive key, the call raises
+        `Refused` unless you pass `plaintext=True`.
         """
-        async for response in self._caller.stream("Backup", storage_pb2.BackupRequest(), endpoint,
-                                                  timeout):
-            if part := typing.cast(storage_pb2.BackupResponse, response).part:
-                yield part
+        try:
+            if not plaintext:  # A backup reports the key only at its end, and a status at once.
+                async for _ in self._caller.stream("GetStatus", cluster_pb2.GetStatusRequest(),
+                                                   endpoint, timeout):
+                    pass
+            async for response in self._caller.stream("Backup", storage_pb2.BackupRequest(),
+                                                      endpoint, timeout):
+                if part := typing.cast(storage_pb2.BackupResponse, response).part:
+                    yield part
+        except HasArchiveKey:
+            if not plaintext:
+                raise failures.Refused(
+                    "the data has an archive key, but this backup would not be encrypted: "
+                    "use 'firn backup --archive-key-file', or pass plaintext=True") from None
 
     async def backup(self, path: str | os.PathLike[str], *, replace: bool = False,
-                     **kwargs: Unpack[CallOptions]) -> None:
-        """Writes a backup to a file that the command `firn restore` reads.
+                     plaintext: bool = False, **kwargs: Unpack[CallOptions]) -> None:
+        """Writes a `Backup` to a file that the command `firn restore` reads.
 
         The file is renamed into place once it is complete, and replaces an existing file only with
         `replace=True`. A pipe, `/dev/stdout` or `/dev/fd/N` is written directly.
         """
         run_blocking = self._caller.waits.run_blocking
         with contextlib.closing(BackupFile(path, replace)) as file:
-            async with contextlib.aclosing(self.Backup(**kwargs)) as parts:
+            async with contextlib.aclosing(self.Backup(plaintext=plaintext, **kwargs)) as parts:
                 async for part in parts:
                     await run_blocking(functools.partial(file.write, part))
             await run_blocking(file.finish)

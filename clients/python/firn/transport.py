@@ -6,7 +6,6 @@ import functools
 import time
 import types
 import typing
-import warnings
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 
 import grpc
@@ -61,11 +60,14 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     return failed
 
 
-def warn_of_plaintext(trailers: Iterable[tuple[str, str | bytes]] | None) -> None:
-    """Reads the trailers of a stream that has succeeded. Only a backup ends with this one."""
+class HasArchiveKey(Exception):
+    """A stream has succeeded, and its node's data has an archive key."""
+
+
+def check_archive_key(trailers: Iterable[tuple[str, str | bytes]] | None) -> None:
+    """Reads the trailers of a stream. Only a backup or a status ends with this one."""
     if any(name == "firn-has-archive-key" for name, _ in trailers or ()):
-        warnings.warn("the backup is not encrypted, although its data has an archive key: encrypt it "
-                      "yourself, or use 'firn backup --archive-key-file'", RuntimeWarning, stacklevel=2)
+        raise HasArchiveKey
 
 
 def failure_of(error: grpc.RpcError) -> AttemptFailed:
@@ -213,7 +215,7 @@ class GrpcTransport:
                     with self._watch(connection, method, STREAM_TIMED_OUT):
                         response = await asyncio.wait_for(call.read(), timeout)
                     if response is grpc.aio.EOF:
-                        warn_of_plaintext(await call.trailing_metadata())
+                        check_archive_key(await call.trailing_metadata())
                         return
                     yield response
         finally:

@@ -221,12 +221,21 @@ def test_a_database_whose_key_was_forgotten_opens_and_uploads_nothing(tmp_path):
     assert sorted(archive.glob("[!~]*/*")) == before
 
 
-@pytest.mark.parametrize("method", ["checkpoint", "backup"])
-def test_a_copy_of_a_database_with_a_key_warns_of_plaintext(tmp_path, method):
+def test_copies_of_a_database_with_a_key_remember_it_and_a_backup_needs_consent(tmp_path):
+    folder = tmp_path / "backups"
     with firn.open(tmp_path / "a.db", archive=tmp_path / "archive", archive_key=bytes(32)) as database:
-        with pytest.warns(RuntimeWarning, match=f"the {method} is not encrypted"):
-            getattr(database, method)(tmp_path / "copy")
+        with pytest.warns(RuntimeWarning, match="the checkpoint is not encrypted"):
+            database.checkpoint(tmp_path / "checkpoint")
+        with pytest.raises(firn.InvalidArgument, match="backups/PLAINTEXT"):
+            database.backup(folder)
+        folder.mkdir()  # The refusal has created nothing.
+        (folder / "PLAINTEXT").touch()
+        with pytest.warns(RuntimeWarning, match="the backup is not encrypted"):
+            firn.restore(database.backup(folder), tmp_path / "restored")
     assert "is not encrypted" in (tmp_path / "a.db" / "EVENTS.log").read_text()
+    for name in ("checkpoint", "restored"):
+        with firn.open(tmp_path / name) as copy, pytest.raises(firn.InvalidArgument, match="archive key"):
+            copy.backup(tmp_path / "other")
 
 
 def test_a_rotation_adds_the_new_key_and_revokes_the_old_one(tmp_path):

@@ -11,7 +11,7 @@ import pytest_asyncio
 import firn
 from firn.caller import World
 from firn.transport import GrpcTransport
-from firn.v1 import kv_pb2, kv_pb2_grpc, storage_pb2, storage_pb2_grpc
+from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc, storage_pb2, storage_pb2_grpc
 
 
 class FakeNode(kv_pb2_grpc.KVServiceServicer):
@@ -48,10 +48,14 @@ class FakeNode(kv_pb2_grpc.KVServiceServicer):
         await asyncio.Event().wait()
 
 
-class FakeStore(storage_pb2_grpc.StorageServiceServicer):
+class FakeStore(storage_pb2_grpc.StorageServiceServicer, cluster_pb2_grpc.ClusterServiceServicer):
     """Aborts backups after a few chunks if `breaks` is set."""
     breaks = False
     trailers = ()
+
+    async def GetStatus(self, request, context):
+        context.set_trailing_metadata(self.trailers)
+        return cluster_pb2.GetStatusResponse()
 
     async def Backup(self, request, context):
         context.set_trailing_metadata(self.trailers)
@@ -68,6 +72,7 @@ async def _node():
     server = grpc.aio.server()
     kv_pb2_grpc.add_KVServiceServicer_to_server(node, server)
     storage_pb2_grpc.add_StorageServiceServicer_to_server(node.store, server)
+    cluster_pb2_grpc.add_ClusterServiceServicer_to_server(node.store, server)
     node.address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
     await server.start()
     yield node
@@ -219,19 +224,21 @@ async def test_backup_file_appears_only_when_complete(node, tmp_path):
     assert list(tmp_path.iterdir()) == [path]
 
 
-async def test_backup_of_a_node_with_a_key_warns_of_plaintext(node, tmp_path):
+async def test_backup_of_a_node_with_a_key_needs_consent_to_plaintext(node, tmp_path):
     node.store.trailers = (("firn-has-archive-key", "true"),)
     async with firn.Client(node.address) as client:
-        with pytest.warns(RuntimeWarning, match="not encrypted"):
-            await client.backup(tmp_path / "monday", endpoint=node.address)
+        with pytest.raises(firn.Refused, match="plaintext=True"):
+            await anext(client.Backup(endpoint=node.address))
+        await client.backup(tmp_path / "monday", plaintext=True, endpoint=node.address)
     assert (tmp_path / "monday").read_bytes() == b"onetwo"
 
     def back_up():
         with firn.SyncClient(node.address) as blocking:
             blocking.backup(tmp_path / "tuesday", endpoint=node.address)
 
-    with pytest.warns(RuntimeWarning, match="not encrypted"):
+    with pytest.raises(firn.Refused, match="plaintext=True"):
         await asyncio.to_thread(back_up)
+    assert os.listdir(tmp_path) == ["monday"]
 
 
 async def test_backup_follows_links_keeps_the_mode_and_fills_pipes(node, tmp_path):

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <type_traits>
+#include <utility>
 
 #include "archive/encryption/encrypted_stream.h"
 #include "archive/s3/settings.h"
@@ -15,7 +16,6 @@
 #include "cli/commands/commands.h"
 #include "cli/common/command_output.h"
 #include "cli/common/path_kind.h"
-#include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
 #include "cli/store/directory_command.h"
 #include "cli/store/directory_opener.h"
@@ -75,14 +75,18 @@ class EncryptedOutput {
 struct BackupChunks {
   // Returns the next bytes of a backup, or nullopt after the last.
   std::function<Reply<std::optional<std::string>>()> next;
-  // Whether the source has an archive key. Call it after the last bytes.
-  std::function<bool()> has_archive_key;
+  // Whether the source has an archive key. Only the answer after the last bytes is certain, because
+  // members may differ.
+  std::function<Reply<bool>(bool is_complete)> has_archive_key;
 };
 
 BackupChunks ChunksOfCluster(const ClientContext& context) {
   const std::shared_ptr<client::BackupStream> stream(  // It cannot be moved.
       new client::BackupStream(context.client->Backup(context.options)));
-  return {[stream] { return stream->Next(); }, [stream] { return stream->has_archive_key(); }};
+  const auto has_key = [&context, stream](bool is_complete) {
+    return is_complete ? Reply<bool>(stream->has_archive_key()) : NodeHasArchiveKey(context);
+  };
+  return {[stream] { return stream->Next(); }, has_key};
 }
 
 // The open tables stay readable after a writer has deleted them, which takes a descriptor each.
@@ -104,8 +108,24 @@ Result<BackupChunks> ChunksOfDirectory(const StoreFlags& flags) {
     FIRN_TRY_ASSIGN(std::string bytes, AsReply(open.second->Next()));
     return bytes.empty() ? std::nullopt : std::optional(std::move(bytes));
   };
-  return BackupChunks{next, [&flags] { return DirectoryHasArchiveKey(flags.directory); }};
+  return BackupChunks{
+      next, [&flags](bool) -> Reply<bool> { return DirectoryHasArchiveKey(flags.directory); }};
 }
+
+Reply<Done> RequireNoArchiveKey(const BackupChunks& chunks, bool is_complete) {
+  FIRN_TRY_ASSIGN(const bool has_key, chunks.has_archive_key(is_complete));
+  if (has_key) {
+    return client::Failure{client::FailureKind::kRefused,
+                           "the data has an archive key, so its backup needs a key too: pass "
+                           "--archive-key-file, or --plaintext for an unencrypted backup"};
+  }
+  return Done{};
+}
+
+struct BackupFlags {
+  bool is_plaintext = false;
+  bool shows_progress = false;
+};
 
 // The usual name and advice for this kind of failure speak of a scan.
 int ReportEndedBackup(const ClientContext& context, const client::Failure& failure) {
@@ -117,11 +137,13 @@ int ReportEndedBackup(const ClientContext& context, const client::Failure& failu
 // Streams a backup to a file, a pipe or an upload. `reader` verifies it.
 template <typename Output>
 Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command, Output& output,
-                   BackupReader& reader, bool show_progress) {
-  ProgressLine progress(context.streams.err, show_progress);
+                   BackupReader& reader, BackupFlags flags) {
+  ProgressLine progress(context.streams.err, flags.shows_progress);
+  const bool needs_consent = !output.encrypts() && !flags.is_plaintext;
   FIRN_TRY_ASSIGN(const BackupChunks chunks, command.has_directory()
                                                  ? AsReply(ChunksOfDirectory(command.store_flags()))
                                                  : ChunksOfCluster(context));
+  bool is_first = true;
   while (true) {
     Reply<std::optional<std::string>> next = chunks.next();
     if (!next && next.error().kind == client::FailureKind::kScanExpired) {
@@ -132,6 +154,9 @@ Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command
     if (!chunk) {
       break;
     }
+    if (std::exchange(is_first, false) && needs_consent) {
+      FIRN_TRY(RequireNoArchiveKey(chunks, /*is_complete=*/false));
+    }
     const bool had_head = reader.head().has_value();
     FIRN_TRY(reader.Take(*chunk));
     if (!had_head && reader.head()) {
@@ -141,11 +166,10 @@ Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command
     FIRN_TRY(output.Append(*chunk));
   }
   FIRN_TRY(reader.End());
-  FIRN_TRY(output.Finish());
-  if (!output.encrypts() && chunks.has_archive_key()) {
-    progress.Clear();
-    WarnOfPlaintext(context.command, "the backup", "pass --archive-key-file", context.streams.err);
+  if (needs_consent) {
+    FIRN_TRY(RequireNoArchiveKey(chunks, /*is_complete=*/true));
   }
+  FIRN_TRY(output.Finish());
   return kOk;
 }
 
@@ -181,7 +205,8 @@ constexpr const char* kBackupHelp =
   firn restore monday.firn --data /var/lib/firn
 
 The backup contains every write acknowledged before it starts. The file is
-renamed into place once it is complete and synced.
+renamed into place once it is complete and synced. If the data has an archive key, the command needs
+--archive-key-file or --plaintext.
 
 The backup of a directory needs memory for up to twice the unflushed writes. If the application runs
 without a WAL, the backup has only the flushed writes. The backup of a cluster aborts if the program
@@ -204,16 +229,21 @@ void AddBackupCommand(const ClientRoot& root) {
       .Help("Seconds to wait for each response [120 once the transfer has started]");
   const auto& path = command.Required("FILE", "Output file or URL, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
+  const bool& is_plaintext =
+      command.Flag("--plaintext", "Do not encrypt, even if the data has an archive key");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
   command.Run([&, command](const ClientContext& context) -> Outcome {
-    KeepNewFilesPrivate();
     BackupReader::Visitor discard;
     BackupReader reader("the backup", discard);
-    FIRN_TRY_ASSIGN(const encryption::OptionalKey key, command.store_flags().opener->ReadKey());
+    encryption::OptionalKey key;
+    if (!is_plaintext) {
+      FIRN_TRY_ASSIGN(key, command.store_flags().opener->ReadKey());
+    }
     const auto download = [&](auto& output, std::string_view object) -> Outcome {
       EncryptedOutput encrypted(output);
       FIRN_TRY(encrypted.Begin(key, object));
-      return CopyBackup(context, command, encrypted, reader, progress);
+      return CopyBackup(context, command, encrypted, reader,
+                        {.is_plaintext = is_plaintext, .shows_progress = progress});
     };
     if (IsStoreUrl(path)) {
       FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(path));

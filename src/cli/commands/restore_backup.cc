@@ -100,7 +100,8 @@ struct BackupInput {
   std::string name;
   std::function<Result<std::string>()> next;  // Returns no bytes at the end.
   encryption::OptionalKey key{};
-  std::string object{};  // The name in a store, to which the encryption binds a backup.
+  std::string object{};      // The name in a store, to which the encryption binds a backup.
+  bool has_had_key = false;  // The source is plaintext, but its data has an archive key.
 };
 
 // "5.2 MiB of cluster 000000000000004d up to revision 655359"
@@ -137,7 +138,7 @@ Result<void> RestoreBackupTo(const BackupInput& input, const std::string& direct
   } else {
     FIRN_TRY_ASSIGN(identity, restoration.Finish());
   }
-  if (input.key) {
+  if (input.key || input.has_had_key) {
     FIRN_TRY(WriteEncryptionMark(*PosixFileSystem(), target));
   }
   FIRN_TRY(TransferOwnership(target, owner));
@@ -216,10 +217,10 @@ Result<void> RestoreLibraryBackup(const RestoreRequest& request, const std::stri
                   Engine::Open(environment, path, values.options));
   FIRN_TRY_ASSIGN(const std::chrono::seconds retention, ReadChangeRetention(path));
   FIRN_TRY_ASSIGN(const auto source, BackupSource::BeginUnflushed(*engine, retention));
-  if (!request.directory.empty() && DirectoryHasArchiveKey(path)) {
-    WarnOfPlaintext("restore", request.directory, kPlaintextDirectoryAdvice);
-  }
-  return CheckOrRestore({request, path, [&source] { return source->Next(); }});
+  return CheckOrRestore({.request = request,
+                         .name = path,
+                         .next = [&source] { return source->Next(); },
+                         .has_had_key = DirectoryHasArchiveKey(path)});
 }
 
 // A backup that has lost its metadata looks like one that was never finished.

@@ -297,7 +297,9 @@ Reply<Done> EtcdConnection::ExchangePatiently(const char* path, const Message& r
 }
 
 Reply<bool> EtcdConnection::HasArchiveKey() {
-  return NodeHasArchiveKey(retry_loop_, kEtcdStatus, {.metadata = MetadataOf(token_)});
+  constexpr std::chrono::seconds kTimeout{5};  // A warning is not worth more.
+  return NodeHasArchiveKey(retry_loop_, kEtcdStatus,
+                           {.timeout = kTimeout, .metadata = MetadataOf(token_)});
 }
 
 bool EtcdStream::Await(std::chrono::milliseconds wait) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/plaintext_output.h"
 
-#include <chrono>
 #include <functional>
 #include <utility>
 
@@ -40,7 +39,6 @@ client::Reply<bool> NodeHasArchiveKey(const ClientContext& context) {
 
 client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
                                       client::CallOptions options) {
-  options.timeout = std::chrono::seconds(5);  // A warning is not worth more.
   // The value of the trailer replaces the response, which is not needed.
   const auto send = [&calls](client::OutgoingRequest outgoing,
                              std::function<void(client::Attempt)> done) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a command learns that the data it has copied has an archive key, and warns that the copy is
-// not encrypted (db/directory/plaintext_warning.h). The warning changes neither standard output
-// nor the exit code, even with --strict.
+// How a command learns that the data it copies has an archive key. `firn backup` then needs the
+// key. A copy that is plain by nature, such as a dump, warns instead
+// (db/directory/plaintext_warning.h).
 #pragma once
 
 #include <cstdio>
