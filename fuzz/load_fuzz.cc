@@ -19,8 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const Options& options :
        {Options{}, Options{.key_fields = {"id"}},
         Options{.key_fields = {"id", "a.b"}, .value_field = "a"},
-        Options{.numbers_rows = true, .trims = true},
-        Options{.numbers_rows = true, .has_guards = true, .pads_rows = true},
+        Options{.numbers_rows = true, .header_rows = 1, .has_quotes = false, .trims = true},
+        Options{.numbers_rows = true, .header_rows = 1, .has_guards = true, .pads_rows = true},
         Options{.reads_members = true}, Options{.key_fields = {"0"}, .value_field = "1.a"},
         Options{.key_fields = {"id"}, .array_field = "a.b"},
         Options{.key_fields = {"index"}, .transposes = true, .memory_bytes = 4 << 20},

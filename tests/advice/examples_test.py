@@ -58,7 +58,8 @@ def _files(user):
     ("firn load settings.json --members", put("colour", "blue")),
     ("firn load places.geojson --array features --key properties.id",
      put("a", '{"properties":{"id":"a"}}')),
-    ("firn load events-*.csv --number-rows --append --bad-rows bad.jsonl", put("000000000001", ROW)),
+    ("firn load events-*.csv --number-rows --header-rows 1 --append --bad-rows bad.jsonl",
+     put("000000000001", ROW)),
     ("firn flush", {}), ("firn flush --keep-changes 1h", {}),
     ("firn compact", {}), ("firn compact --level 1", {}), ("firn compact --all", {}),
     ("firn add-member --peer 10.0.0.4:7201 --client 10.0.0.4:7101 --directory 0123456789abcdef", {})))

@@ -3,7 +3,6 @@
 tests/smoke/load_advice_test.py follows those about the syntax of a file."""
 import re
 
-from mixed_sample import DAY, Lifetime
 from user import ETCD_KEYS, GONE, follows, hints, put
 
 
@@ -25,15 +24,11 @@ def test_an_expired_row_loads_as_a_permanent_one(user):
     user.check_database("db", put("counter", "1"))
 
 
-@follows(*hints("cli/commands/load.cc", "--keyspace"))
-def test_a_whole_dump_keeps_the_permanent_keys_of_a_keyspace_with_a_lifetime(user):
+def test_a_dump_of_a_keyspace_with_a_lifetime_keeps_its_permanent_keys(user):
     user.copy("database", "db")
     user.copy("database", "copy")
-    copy = "firn dump --data db --keyspace sessions | sed 1d | firn load - --data copy --keyspace sessions"
-    user.fail(f"{copy} --strict")
-    assert "gives its lifetime to 1 row" in user.run(copy)
-    user.check_database("copy", put("admin", "permanent", Lifetime(6 * DAY), "sessions"))
-    user.run("firn dump --data db | firn load - --data copy --strict")
+    user.run("firn dump --data db --keyspace sessions |"
+             "firn load - --data copy --keyspace sessions --strict")
     user.check_database("copy")
 
 

@@ -170,20 +170,20 @@ def test_a_batch_of_a_load_spans_keyspaces(node):
     assert methods.count("Commit") < 10 and node.firn("dump").stdout == dump
 
 
-def test_a_load_warns_if_keys_get_a_lifetime_or_have_expired(node, tmp_path):
+def test_a_dump_keeps_permanent_keys_and_its_expired_rows_delete_nothing(node, tmp_path):
     for target in (("--endpoints", node.addresses["client"]), ("--data", tmp_path / "db")):
         load = ("load", "-", *target)
         for _ in range(2):
             run(*load, "--strict", given=DUMP)
-        rows = run("dump", *target, "--keyspace", "sessions").stdout.partition("\n")[2]  # No options.
-        run(*load, "--strict", "--keyspace", "users", given=rows)
-        assert "lifetime to 1 row" in run(*load, "--keyspace", "sessions", given=rows).stderr
-        expired = lines_of({"key": "plain", "value": "", "expires_at_ms": 1})
-        run(*load, "--strict", "--no-expiry", given=expired)
+        rows = run("dump", *target, "--keyspace", "sessions").stdout
+        run(*load, "--strict", "--keyspace", "sessions", given=rows)
+        expired = lines_of({"key": "plain", "value": "old", "expires_at_ms": 1})
         run(*load, "--strict", given=expired, exit_code=2)
         done = run(*load, given=expired)
-        assert done.stdout == "loaded 1 key\n" and '1 expired row, such as "plain"' in done.stderr
-        run("get", *target, "plain", exit_code=1)
+        assert done.stdout == "loaded 0 keys, ignored 1 expired row\n" and '"plain"' in done.stderr
+        assert run("dump", *target).stdout == DUMP
+        run(*load, "--keyspace", "sessions", "--key", "key", "--value", "value", given=rows)
+        assert run("dump", *target, "--keyspace", "sessions").stdout.count("expires_at_ms") == 2
 
 
 def test_a_load_resumes_in_its_keyspace(node):
@@ -208,7 +208,8 @@ def test_appended_rows_continue_and_get_the_lifetime_of_their_keyspace(node):
         rows = map(json.loads, node.firn("dump", "--keyspace", keyspace).stdout.splitlines())
         assert [(int(row["key"]), "expires_at_ms" in row) for row in rows if "key" in row] \
             == [(number, keyspace == "log") for number in range(1, 301)]
-    assert "replaces stored" in node.firn(*NUMBER_ROWS, "--keyspace", "log", given="n\nx\n").stderr
+    said = node.firn(*NUMBER_ROWS, "--keyspace", "log", given="n\nx\n", exit_code=2).stderr
+    assert "would replace stored" in said
     assert node.keys() == {}
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Loads what common programs export, as a user does who adds the flags that --strict names.
+"""Loads what common programs export, as a user does who adds the flags that its errors name.
 
 exports/README.md says which program wrote each file."""
 import json
@@ -15,6 +15,7 @@ TABLE = {"675127116845989888": ("Zoë \"Z\", O'Neil", "a,b;c"),
          "3": ('"Heroes"', None)}
 COLUMNS = "--columns id,name,note"
 TAB = "--separator tab"  # Commas also split the first row into three cells.
+PADDED = ("--trim", "--no-quotes")
 
 # The flags that a file needs besides --key.
 NEEDS = {
@@ -28,19 +29,19 @@ NEEDS = {
     "mysql-batch.tsv": ("--unescape", "--no-quotes"),
     "mysql-outfile.csv": (COLUMNS, "--unescape"),
     "mysql-outfile.txt": (COLUMNS, TAB, "--unescape", "--no-quotes"),
-    "mysql-table.txt": ("--trim", "--no-quotes"),
+    "mysql-table.txt": PADDED,
     "pandas.json": ("--transpose",),
     "pandas.tsv": ("--keep-backslashes",),
     "postgres-copy.txt": (COLUMNS, TAB, "--unescape", "--no-quotes"),
     "psql-unaligned.txt": ("--no-quotes",),
-    "psql.txt": ("--trim", "--no-quotes"),
+    "psql.txt": PADDED,
     "python-nested.json": ("--array data.items",),
     "r-table.txt": ("--unescape-quotes",),
     "sqlcmd-tabs.txt": ("--no-quotes", "--header-rows 2"),
-    "sqlcmd.txt": ("--trim",),
-    "sqlite-column.txt": ("--trim",),
+    "sqlcmd.txt": PADDED,
+    "sqlite-column.txt": PADDED,
     "sqlite-list.txt": (COLUMNS, "--separator |", "--no-quotes"),
-    "sqlite-markdown.txt": ("--trim", "--no-quotes"),
+    "sqlite-markdown.txt": PADDED,
     "sqlite.tsv": ("--no-quotes",),
 }
 # How a table writes null, unless it is an empty cell. That stays text without --null.
@@ -55,8 +56,7 @@ REFUSED = {"duckdb-box.txt": "line 1: this table is drawn for a screen",
 
 def load(name, flags, database):
     words = [word for flag in flags for word in flag.split(" ", 1)]
-    return try_run("load", str(EXPORTS / name), "--key", "id", "--strict", "--data", str(database),
-                   *words)
+    return try_run("load", str(EXPORTS / name), "--key", "id", "--data", str(database), *words)
 
 
 @pytest.mark.parametrize(
@@ -68,7 +68,7 @@ def test_an_export_loads_unchanged_or_names_the_flag_that_it_needs(name, tmp_pat
         assert stopped.returncode == 2 and f"{name}, line " in stopped.stderr, stopped
         named = [flag for flag in missing if flag.split()[0] in stopped.stderr]
         assert named, stopped.stderr
-        flags.append(named[0])
+        flags += PADDED if named[0] == "--trim" else named[:1]
     if "json" not in name and "--null \\N" not in flags:
         flags.append(f"--null {NULL_TEXT.get(name, '')}")
     loaded = load(name, flags, tmp_path / "db")
@@ -86,5 +86,5 @@ def test_an_export_loads_unchanged_or_names_the_flag_that_it_needs(name, tmp_pat
 
 @pytest.mark.parametrize("name", REFUSED)
 def test_a_table_that_the_screen_has_changed_is_refused(name, tmp_path):
-    stopped = load(name, ["--trim", "--no-quotes"], tmp_path / "db")
+    stopped = load(name, PADDED, tmp_path / "db")
     assert stopped.returncode == 2 and REFUSED[name] in stopped.stderr

@@ -31,20 +31,33 @@ LOADS = [
     ("#id,v\n1,a\n#note\n2,b\n", "--key '#id' --value v",
      ["--comment '#'", "--columns <'#id,v'>"], BOTH),
     ("id,v\n1,a\n2\n", ROW, ["--pad-rows"], {"1": "a", "2": ""}),
-    ("Sales, 2024\nid;v\n1;a\n2;b\n", "--number-rows", ["--skip 1"], NUMBERED),
-    ("Sales, net\nid;v\n1;a\n2;b\n", "--number-rows", ["--skip 1"], NUMBERED),
-    ("Sales\nid,v\n1,a\n2,b\n", "--number-rows", ["--skip 1"], NUMBERED),
+    ("id,v\n1,a\n# one, two\n2,b\n", ROW, ["--comment '#'"], BOTH),
+    ("id,v\n# 1,a\n", ROW, ["--comment ''"], {"# 1": "a"}),
+    ("# by me, today\nid,v\n1,a\n2,b\n", "--number-rows", ["--comment '#'", "--header-rows 1"], NUMBERED),
+    ("Sales, 2024\nid;v\n1;a\n2;b\n", "--number-rows", ["--skip 1", "--header-rows 1"], NUMBERED),
+    ("Sales\nid,v\n1,a\n2,b\n", "--number-rows", ["--skip 1", "--header-rows 1"], NUMBERED),
+    ("Sales\nid,v\n1,a\n2,b\n", f"{ROW} --strict", ["--skip 1"], BOTH),
     ("x,y\nid,v\n1,a\n2,b\n", ROW, ["--skip 1"], BOTH),
-    ("cost, net\n3\n", "--number-rows --format tsv", ["--separator tab"],
-     {FIRST: '{"cost, net":"3"}'}),
-    ("id;v,w\n1;a,b\n", "--number-rows", ["--separator <';'>"], {FIRST: '{"id":"1","v,w":"a,b"}'}),
+    ("cost, net\n3,5\n", "--number-rows", ["--header-rows 1", "--separator tab"],
+     {FIRST: '{"cost, net":"3,5"}'}),
+    ("id, v\n1, a\n2, b\n", "--number-rows --header-rows 1", ['--separator ","'], NUMBERED),
+    ("id;v,w\n1;a,b\n", "--number-rows --header-rows 1", ["--separator <';'>"],
+     {FIRST: '{"id":"1","v,w":"a,b"}'}),
+    ('"id"\t"v"\n"1"\t"a"\t\n"2"\t"b"\t\n', f"{ROW} --quotes", ["--columns <id,v, --skip 1>"], BOTH),
+    ('"id"\t"v"\n"x"\t"1"\t"a"\n"y"\t"2"\t"b"\n', ROW, ["--unescape-quotes"], BOTH),
+    ("id,en,de\n1,de,en\n", "--key id", ["--columns <id,a,b --skip 1>"],
+     {"1": '{"id":"1","a":"de","b":"en"}'}),
     ("1,a\n2,b\n", ROW, ["--columns <id,v>"], BOTH),
     ("1,a\n2,b\n", "--number-rows", ["--columns <id,v>"], NUMBERED),
     ("2023,2024\n1,2\n", "--number-rows", ["--header-rows 1"], {FIRST: '{"2023":"1","2024":"2"}'}),
     ("id,v\n,cm\n,net\n1,a\n2,b\n", f"{ROW} --header-rows 2", ["--header-rows 3"], BOTH),
     ("id,v\n--,--\n1,a\n2,b\n", ROW, ["--header-rows 2"], BOTH),
     ("id,v\n1 ,a\n2,b\n", ROW, ["--trim"], BOTH),
-    (" id | v \n----+---\n  1 | a\n  2 | b\n(2 rows)\n", ROW, ["--trim"], BOTH),
+    (" id | v \n----+---\n  1 | a\n  2 | b\n(2 rows)\n", ROW, ["--trim --no-quotes"], BOTH),
+    ("id  v\n--  -\n1   a\n2   b\n", ROW, ["--trim --no-quotes"], BOTH),
+    ("| id | v |\n|:---|--:|\n| 1 | a |\n| 2 | b |\n", ROW, ["--trim --no-quotes"], BOTH),
+    ("id|v\n1|a\n2|b\n(2 rows)\n", ROW, ["--no-quotes"], BOTH),
+    ("id,v\n--,-\n", ROW, ["--quotes"], {"--": "-"}),
     ('id\tv\n1\t"a" b\n', ROW, ["--no-quotes"], {"1": '"a" b'}),
     ('id\tv\n1\t"a"\n2\tb\n', ROW, ["--quotes"], BOTH),
     ('id,v,w\n1,"a,x\n2,b,5"\n', ROW, ["--no-quotes"], {"1": '"a', "2": "b"}),
@@ -55,8 +68,10 @@ LOADS = [
     ("id,v\n1,'007\n", ROW, ["--apostrophes remove"], {"1": "007"}),
     ("id,v\n1,'007\n", ROW, ["--apostrophes keep"], {"1": "'007"}),
     ("id,v\n1,Ren\xe9\n", ROW, ["--encoding windows-1252"], {"1": "René"}),
+    ("id,v\n1,a\n2,b\n".encode("utf-16le").decode(), ROW, ["--encoding utf-16le"], BOTH),
+    ("id,v\n1,a\0\n", ROW, ["--encoding utf-8"], {"1": "a\0"}),
     (LONG_WINDOW, f"{ROW} --memory 8Mi", ["--memory 2GiB"], {"1": "a"}),
-    ("id,v\n1,a\n2,b\n", "", ["--number-rows"], NUMBERED),
+    ("id,v\n1,a\n2,b\n", "", ["--number-rows", "--header-rows 1"], NUMBERED),
     ("id,v\n1,a\n", "", ["--key <id>"], {"1": '{"id":"1","v":"a"}'}),
     ("id,v\n1,a\n1,b\n", ROW, ["--number-rows"], {f"1:{FIRST}": "a", f"1:{SECOND}": "b"}),
     ('{"key":"1","value":"a"}\n{"key":"1","value":"b"}\n', "", ["--duplicates first"], {"1": "a"}),
@@ -64,11 +79,12 @@ LOADS = [
     (COLUMNS, ROW, ["--transpose"], BOTH),
     ('{"page":{"rows":[{"id":1,"v":"a"},{"id":2,"v":"b"}]}}', ROW, ['--array "page.rows"'], BOTH),
     ('{"1":"a","2":"b"}', "", ["--members"], BOTH),
+    ('{"a":1}', "--number-rows", ["--format jsonl"], {FIRST: '{"a":1}'}),
     ('["a","b"]', "", ["--number-rows"], {FIRST: "a", SECOND: "b"}),
     ('["a","b"]', "", ["--key 0"], {"a": "a", "b": "b"}),
     ('["a","b"]', "--number-rows --bad-rows bad", ["--value 0"], {FIRST: "a", SECOND: "b"}),
     ('{"id":1,"v":"a"}\n{"id":2,"v":"\\ud83d"}\n', ROW, ["--bad-rows <bad>"], {"1": "a"}),
-    ('{"key":"1","value":"a","expires_at_ms":1}\n', "", ["--no-expiry"], {"1": "a"}),
+    ('{"key":"1","value":"a","expires_at_ms":1}\n', "--strict", ["--no-expiry"], {"1": "a"}),
     ('{"key":"1","value":"a","lease":"7","lease_ttl":9}\n', "", ["--no-expiry"], {"1": "a"}),
 ]
 
@@ -113,10 +129,10 @@ def stored(*flags):
 @pytest.mark.parametrize("text, flags, hints, expected", LOADS, ids=lambda value: repr(value)[:30])
 def test_a_hint_of_a_load_leads_to_the_right_data(text, flags, hints, expected):
     pathlib.Path("file").write_bytes(text.encode("latin-1"))
-    words = ["load", "file", "--data", "db", "--strict", *shlex.split(flags)]
+    words = ["load", "file", "--data", "db", *shlex.split(flags)]
     for hint in hints:
         words = follow(hint, run(*words, exit_code=2).stderr, words)
-    run(*words)
+    assert run(*words).stderr == ""
     assert stored("--data", "db") == expected
 
 
@@ -126,8 +142,7 @@ def test_a_hint_of_a_load_leads_to_the_right_data(text, flags, hints, expected):
     ('key,value\n#a,1\n#b,"2\n', "", "--comment"),
     ("#zones\n1,a\n", f"{ROW} --columns id,v", "--pad-rows"),
     ("Sales, net\nid;v\n1;a\n", "--number-rows", "--pad-rows"),
-    ("id,v\n1,Zo\xc3\xab\n2,Ren\xe9\n", ROW, "windows-1252"),
-    ("id,v\n1,a\n\xff\xfe2\0,\0b\0\n\0", ROW, "windows-1252"),
+    ('"id"\t"v"\n"1"\t"a"\t\n', ROW, "--unescape-quotes"),
     ('id,v\n1,"a"\xef\xbb\xbf"2",b\n', ROW, "--no-quotes"),
     ("key,value\n1,a\n1,b\n", "", "--number-rows")])
 def test_a_flag_that_would_load_wrong_data_is_not_advised(text, flags, wrong):
@@ -136,34 +151,12 @@ def test_a_flag_that_would_load_wrong_data_is_not_advised(text, flags, wrong):
     assert wrong not in said
 
 
-@pytest.mark.parametrize("text, flags, expected", [
-    ("en,de\nde,en\nhouse,Haus\n", "--key en --value de", {"de": "en", "house": "Haus"}),
-    ("id,v\n1,x\ufeffy\n", f"{ROW} --pad-rows", {"1": "x\ufeffy"}),
-    ("id,v\n# of users,3\nb,4\n", ROW, {"# of users": "3", "b": "4"}),
-    ("id,v,w\n#f00,red,warm\n#0f0,green\n", f"{ROW} --pad-rows", {"#f00": "red", "#0f0": "green"}),
-    ("# of users,n\n5,3\n", "--number-rows", {FIRST: '{"# of users":"5","n":"3"}'})])
-def test_a_guess_about_a_valid_file_does_not_stop_a_strict_load(text, flags, expected):
-    said = run("load", "-", "--data", "db", "--strict", *flags.split(), given=text.encode()).stderr
-    assert re.search("one by one|--comment", said)
-    assert stored("--data", "db") == expected
-
-
-@pytest.mark.parametrize("text, flags, hint, expected", [
-    ("id,v\n1,a\n# one, two\n2,b\n", ROW, "--comment '#'", BOTH),
-    ("id,v\n# 1,a\n", ROW, "--comment ''", {"# 1": "a"}),
-    ("# by me, today\nid,v\n1,a\n2,b\n", "--number-rows", "--comment '#'", NUMBERED)])
-def test_the_hint_of_a_note_leads_to_the_right_data(text, flags, hint, expected):
-    words = ["load", "-", "--strict", *flags.split()]
-    said = run(*words, "--data", "first", given=text).stderr
-    assert "--comment" not in run(*follow(hint, said, words), "--data", "db", given=text).stderr
-    assert stored("--data", "db") == expected
-
-
 def test_joined_files_whose_columns_differ_in_order_load_one_by_one():
     pathlib.Path("a").write_text("id,v\n1,a\n")
     pathlib.Path("b").write_text("v,id\nb,2\n")
-    load = ("load", "--strict", *ROW.split())
-    assert "one by one" in run(*load, "-", "--data", "first", given="id,v\n1,a\nv,id\nb,2\n").stderr
+    load = ("load", *ROW.split())
+    said = run(*load, "-", "--data", "db", given="id,v\n1,a\nv,id\nb,2\n", exit_code=2).stderr
+    assert "one by one" in said
     run(*load, "a", "b", "--data", "db")
     assert stored("--data", "db") == BOTH
 
@@ -174,10 +167,10 @@ def test_joined_files_whose_columns_differ_in_order_load_one_by_one():
     ("id,v\n1,a\n".encode(), "id,v\n2,b\n".encode("utf-16")),
     ("id,v\n1,a\n".encode("utf-16"), "id,v\n2,b\n".encode("utf-8-sig"))])
 def test_files_that_do_not_load_joined_load_one_by_one(first, second):
-    load = ("load", "--data", "db", "--strict", *ROW.split())
+    load = ("load", "--data", "db", *ROW.split())
     pathlib.Path("a").write_bytes(first)
     pathlib.Path("b").write_bytes(second)
-    assert "one by one" in run(*load, "-", given=first + second, exit_code=2).stderr
+    run(*load, "-", given=first + second, exit_code=2)
     run(*load, "a", "b")
     assert stored("--data", "db") == BOTH
 
@@ -224,7 +217,7 @@ def test_hints_that_replace_a_flag_keep_the_data():
 
 @pytest.mark.parametrize("hint, values", [("--append", ["a", "b"]), ("--first-number 1", ["b"])])
 def test_a_second_numbered_load_appends_or_replaces(hint, values):
-    words = ["load", "-", "--number-rows", "--strict", "--data", "db"]
+    words = ["load", "-", "--number-rows", "--data", "db"]
     run(*words, given='["a"]')
     run(*follow(hint, run(*words, given='["b"]', exit_code=2).stderr, words), given='["b"]')
     assert list(stored("--data", "db").values()) == values

@@ -139,14 +139,23 @@ def test_bad_rows_are_set_aside_with_their_origin_and_text():
     ('id\tv\n1\t"Heroes!"\n', "Heroes!", "--quotes"),
     ('id,v\n1,"12 High St\nLeeds,UK"\n', "12 High St\nLeeds,UK", "--quotes"),
     ("id,v\n1,'007\n", "'007", "--apostrophes keep")])
-def test_a_doubtful_cell_loads_with_a_warning_unless_the_load_is_strict(table, value, flag):
+def test_a_doubtful_cell_is_refused_until_a_flag_decides(table, value, flag):
     load = ("load", "-", "--key", "id", "--value", "v", "--data", "db")
-    said = firn(*load, "--strict", "--bad-rows", "bad", given=table, exit_code=2)
-    assert flag in said and "every row" not in said and os.listdir() == []
-    said = run(*load, given=table).stderr
-    assert "warning: standard input, line 2" in said and flag in said
+    for aside in ((), ("--bad-rows", "bad")):
+        said = firn(*load, *aside, given=table, exit_code=2)
+        assert "standard input, line 2" in said and flag in said
+        assert "every row" not in said and os.listdir() == []
+    assert run(*load, *flag.split(), given=table).stderr == ""
     assert values_of("--data", "db") == {"1": value}
-    assert run(*load, "--strict", *flag.split(), given=table).stderr == ""
+
+
+@pytest.mark.parametrize("given, warning, value", [
+    ("Sales,\n\nid,v\n1,a\n", "title", '{"id":"1","v":"a"}'),
+    ("id,v,v\n1,a,b\n", "repeat a name", '{"id":"1","v":"a","v_2":"b"}')])
+def test_a_warning_comes_with_the_right_result_and_stops_a_strict_load(given, warning, value):
+    load = ("load", "-", "--key", "id", "--data", "db")
+    assert warning in firn(*load, "--strict", given=given, exit_code=2) and os.listdir() == []
+    assert re.search(f"warning: .*{warning}", run(*load, given=given).stderr)
     assert values_of("--data", "db") == {"1": value}
 
 
@@ -169,7 +178,7 @@ def test_the_members_of_an_object_load_as_keys():
 NUMBER_ROWS = ("load", "-", "--number-rows", "--value", "n")
 
 
-def test_numbered_rows_are_appended_or_replaced_with_a_warning(node):
+def test_numbered_rows_are_replaced_only_with_a_first_number(node):
     others = {"r/9": "x", "r/99999999999x": "x", "r/9999999999999": "x", "s/000000000009": "x"}
     for store in (("--data", "db"), ("--data", "db", "--keyspace", "s"), node.flags,
                   (*node.flags, "--etcd")):
@@ -178,15 +187,15 @@ def test_numbered_rows_are_appended_or_replaced_with_a_warning(node):
         firn("load", "-", "--members", *store, given=json.dumps(others))
         assert run(*load, "--append", given="n\nc\n").stderr == ""
         assert run(*load, "--first-number", "2", given="n\nB\n").stderr == ""
-        said = run(*load, given="n\nA\n").stderr
-        assert 'replaces stored rows such as "r/000000000001"' in said and "--append" in said
-        assert "nothing was written" in firn(*load, "--strict", given="n\nz\n", exit_code=2)
+        said = firn(*load, given="n\nA\n", exit_code=2)
+        assert 'would replace stored rows such as "r/000000000001"' in said and "--append" in said
+        assert "nothing was written" in said
         assert values_of(*store) == {
-            **others, **{f"r/{number:012}": value for number, value in enumerate("ABc", 1)}}
+            **others, **{f"r/{number:012}": value for number, value in enumerate("aBc", 1)}}
 
 
 def test_numbers_after_fields_continue_and_only_the_same_key_is_replaced():
-    load = (*NUMBER_ROWS, "--key", "n", "--strict", "--data", "db")
+    load = (*NUMBER_ROWS, "--key", "n", "--data", "db")
     firn(*load, given="n\nz\n" + "b\n" * 600)
     firn(*load, given="n\na\nz\n")
     assert '"z:000000000002"' in firn(*load, given="n\nb\nz\n", exit_code=2)
@@ -238,18 +247,24 @@ def test_the_first_number_is_decimal_as_in_a_key():
     assert list(values_of("--data", "db")) == ["000000000019", "000000000100"]
 
 
-@pytest.mark.parametrize("given, doubt", [
-    ("id,n\n1,tru", "truncated"), ('{"a": 1, "b": 2}', "whole file"), ("id,n\nTotal,3\n", "totals"),
-    ("id,n\n,\n", "no text"), ("id,n,\n1,Lee, Bob\n", "no name"), (",Sales,\nid,n,x\n1,a,b\n", "title")])
-def test_a_doubtful_row_stops_only_a_strict_load(given, doubt):
-    load = ("load", "-", "--number-rows", "--data", "db")
-    assert doubt in firn(*load, "--strict", given=given, exit_code=2)
-    assert doubt in run(*load, given=given).stderr
+def test_a_last_row_without_a_line_end_loads_from_a_file_but_not_from_a_pipe():
+    write_files(rows="id,n\n1,tru")
+    load = ("--key", "id", "--value", "n", "--data", "db")
+    assert "truncated" in firn("load", "-", *load, given="id,n\n1,tru", exit_code=2)
+    firn("load", "rows", *load)
+    assert values_of("--data", "db") == {"1": "tru"}
+
+
+def test_the_name_of_a_file_says_that_its_only_object_is_a_row():
+    write_files(**dict.fromkeys(("a.json", "a.jsonl"), '{"a":1}\n'))
+    assert "whole file" in firn("load", "a.json", "--number-rows", "--data", "db", exit_code=2)
+    firn("load", "a.jsonl", "--number-rows", "--data", "db")
+    assert values_of("--data", "db") == {"000000000001": '{"a":1}'}
 
 
 def test_an_array_is_json_whatever_its_first_element():
     for first in ([], [[], []], "x" * 5000, [{"a": "x" * 5000}]):
-        assert firn("load", "-", "--number-rows", "--data", "db",
+        assert firn("load", "-", "--number-rows", "--append", "--data", "db",
                     given=json.dumps([first, [1, 2]])) == "loaded 2 keys\n"
 
 
@@ -271,8 +286,8 @@ def test_a_dry_run_shows_the_first_keys_and_writes_nothing(node):
             assert shown == "".join(f"{stored + n:012}\tb\n" for n in range(1, 11)) + (
                 "would load 11 keys, and would set 1 bad row aside in out/bad\n")
             assert files() == before
-            firn(*NUMBER_ROWS, *store, given="n\na\n")
-        assert "replaces" in run(*NUMBER_ROWS, *store, "--dry-run", given="n\nb\n").stderr
+            firn(*NUMBER_ROWS, *store, "--first-number", "1", given="n\na\n")
+        assert "would replace" in firn(*NUMBER_ROWS, *store, "--dry-run", given="n\nb\n", exit_code=2)
         assert values_of(*store) == {"000000000001": "a"}
 
 
@@ -472,7 +487,7 @@ def log_in_ann_and_root(node, *grants):
             for user in ("ann", "root")]
 
 
-def test_a_failed_append_resumes_with_its_numbers_and_only_an_append_needs_to_read(node):
+def test_a_failed_append_resumes_with_its_numbers_and_only_a_first_number_needs_no_read(node):
     ann, root = log_in_ann_and_root(node, "read --key 0 --end :", "write --key w --end x",
                                     "write --key 0 --end 000000000003")
     flags = (*node.flags, "--etcd")
@@ -484,7 +499,8 @@ def test_a_failed_append_resumes_with_its_numbers_and_only_an_append_needs_to_re
     assert "--first-number" in firn(*load, *root, "--append", *resume, exit_code=2)
     firn(*load, *root, *first, *resume, given=rows)
     assert values_of(*flags, *root) == {f"{n:012}": value for n, value in enumerate("abc", 1)}
-    assert "cannot check" in run(*load, *ann, "--key-prefix", "w", given=rows).stderr
+    assert "cannot check" in firn(*load, *ann, "--key-prefix", "w", given=rows, exit_code=2)
+    firn(*load, *ann, "--key-prefix", "w", "--first-number", "1", given=rows)
     firn(*load, *ann, "--key-prefix", "w", "--append", given=rows, exit_code=4)
 
 

@@ -47,13 +47,12 @@ ClusterLoad::Row ClusterLoad::RowOf(const transfer::Record& record) const {
           .origin = record.origin};
 }
 
-// A file that declares a keyspace is a dump, which states the expiry of each key.
 StoreEntry ClusterLoad::EntryOf(const Row& row, std::int64_t lease) const {
   return {.key = row.key,
           .value = row.value,
           .expires = ExpiryAt(static_cast<std::uint64_t>(row.expires_at_ms)),
           .lease = lease,
-          .ignores_lifetime = KeyspaceOf(row).options.has_value(),
+          .ignores_lifetime = staged_.ignores_lifetimes() && !KeyspaceOf(row).name.empty(),
           .keyspace = row.keyspace == 0 ? std::string_view() : KeyspaceOf(row).name};
 }
 
@@ -127,16 +126,11 @@ Reply<Done> ClusterLoad::CheckRows(const std::vector<Row>& rows) {
   return Done{};
 }
 
-// As in a directory, a keyspace that is declared without a lifetime loses the one that it has.
 Reply<Done> ClusterLoad::CreateKeyspaces(std::size_t first, std::size_t count) {
   std::vector<WantedKeyspace> wanted;
   for (const transfer::StagedKeyspace& keyspace :
        std::span(staged_.keyspaces()).subspan(first, count)) {
-    KeyspaceOptions options = keyspace.options.value_or(KeyspaceOptions());
-    if (keyspace.options && !options.expire_after) {
-      options.expire_after = std::chrono::milliseconds(0);
-    }
-    wanted.push_back({keyspace.name, options});
+    wanted.push_back({keyspace.name, keyspace.options});
   }
   return store_.CreateKeyspaces(wanted);
 }

@@ -36,7 +36,7 @@ constexpr const char* kLoadHelp = R"(Examples:
   firn load orders.jsonl.gz --key customer.id,order --dry-run
   firn load settings.json --members
   firn load places.geojson --array features --key properties.id
-  firn load events-*.csv --number-rows --append --bad-rows bad.jsonl
+  firn load events-*.csv --number-rows --header-rows 1 --append --bad-rows bad.jsonl
   firn dump --data db | firn load - --data copy
 
 Reads JSON, JSON Lines, CSV or TSV, also from gzip or zstd. With --key or --number-rows, the value
@@ -45,16 +45,15 @@ Otherwise FILE must be written by 'firn dump'. Existing keys are replaced. A mis
 keyspace is created.
 
 All files are checked and sorted first, so a bad file writes nothing. Where a cell may be meant
-otherwise, a warning names the flags that decide, and --strict stops instead. A failure says which
-keys were written.
+otherwise, the load stops and names the flags that decide. A table needs --header-rows or --columns,
+unless --key or --value names a column of its header. A failure says which keys were written.
 
 --dry-run does not check a cluster's size limits or etcd's quota. The load itself checks them before
 it writes, and needs read access to check the limits of firn.v1. A cluster gets all keyspaces first,
 and then the keys in order, in a series of atomic batches.
 
---bad-rows still stops at a truncated file, a row whose end is uncertain, a duplicate key or a
-cluster's limit, and if every row is bad. A row also counts as bad if it has text in a column
-without a name, unless that column is the first one or the key.
+--bad-rows still stops at a truncated file, a row whose end or meaning is uncertain, a duplicate key
+or a cluster's limit, and if every row is bad.
 
 Row numbers have twelve digits, and come after the fields of --key. With --key or --etcd, --append
 reads all keys of the prefix. On a cluster, an append is slower than a plain load and its batches
@@ -192,44 +191,16 @@ class LoadJob {
     return Done{};
   }
 
-  Result<void> Stage(Store* store, transfer::StagedLoad& staged,
-                     const std::string& temp_directory) {
+  Result<void> Stage(transfer::StagedLoad& staged, const std::string& temp_directory) {
     options_.temp_directory = temp_directory;
     FIRN_TRY(input_.Stage(options_, staged));
-    if (staged.expired_rows() > 0) {
-      FIRN_TRY(input_.WarnOrStop("the input has " +
-                                 transfer::Counted(staged.expired_rows(), "expired row") +
-                                 ", such as " + transfer::Quoted(staged.first_expired_key()) +
-                                 ", and each deletes any stored key of its name: add --no-expiry "
-                                 "to load all keys without their expiry"));
-    }
-    return store != nullptr && options_.is_dump() ? CheckLifetimes(*store, staged) : Result<void>();
-  }
-
-  // The load itself reports a store that fails.
-  Result<void> CheckLifetimes(Store& store, const transfer::StagedLoad& staged) {
-    const auto takes_lifetime = [](const transfer::StagedKeyspace& keyspace) {
-      return !keyspace.name.empty() && !keyspace.options && keyspace.permanent_rows > 0;
-    };
-    if (std::ranges::none_of(staged.keyspaces(), takes_lifetime)) {
+    if (staged.expired_rows() == 0) {
       return {};
     }
-    const Reply<std::vector<WantedKeyspace>> stored = store.DescribeKeyspaces();
-    if (!stored) {
-      return {};
-    }
-    for (const auto& [name, options] : *stored) {
-      const transfer::StagedKeyspace& keyspace = staged.keyspaces()[staged.IndexOf(name)];
-      if (keyspace.name == name && takes_lifetime(keyspace) &&
-          options.expire_after > std::chrono::milliseconds(0)) {
-        FIRN_TRY(input_.WarnOrStop(
-            "the keyspace " + transfer::Quoted(name) + " gives its lifetime to " +
-            transfer::Counted(keyspace.permanent_rows, "row") +
-            " without an expiry: to keep permanent keys, load a dump that was made "
-            "without --keyspace"));
-      }
-    }
-    return {};
+    return input_.WarnOrStop(
+        "the input has " + transfer::Counted(staged.expired_rows(), "expired row") + ", such as " +
+        transfer::Quoted(staged.first_expired_key()) +
+        ", which a load leaves out: add --no-expiry to load all keys without their expiry");
   }
 
   // A row's number does not identify it, so the row that it replaces is probably another one.
@@ -242,9 +213,11 @@ class LoadJob {
       return exists ? FirstReplacedKey(*store, options_, staged) : std::optional<std::string>();
     }();
     if (!replaced) {  // The user may only be allowed to write.
-      return input_.WarnOrStop("cannot check whether the load replaces stored rows (" +
-                               replaced.error().context +
-                               "): choose the numbers with --first-number");
+      const bool is_unavailable = replaced.error().kind == client::FailureKind::kUnavailable;
+      return Error{is_unavailable ? ErrorCode::kUnavailable : ErrorCode::kInvalidArgument,
+                   "cannot check whether the load would replace stored rows (" +
+                       replaced.error().context + ")" +
+                       (is_unavailable ? "" : ": choose the numbers with --first-number")};
     }
     if (!replaced->has_value()) {
       return {};
@@ -252,8 +225,8 @@ class LoadJob {
     if (flags_.appends) {
       return KeyTakenError(**replaced, false);
     }
-    return input_.WarnOrStop(
-        "the numbers start at 1, so the load replaces stored rows such as " +
+    return transfer::BadInput(
+        "the numbers start at 1, so the load would replace stored rows such as " +
         transfer::Quoted(**replaced) +
         ": add --append to continue after them, or --first-number 1 to replace them");
   }
@@ -286,7 +259,7 @@ class LoadJob {
     }
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
-    FIRN_TRY(Stage(store.get(), staged, staging.temp_directory));
+    FIRN_TRY(Stage(staged, staging.temp_directory));
     if (flags_.is_dry_run) {
       return Preview(store.get(), staged);
     }
@@ -330,7 +303,7 @@ class LoadJob {
     }
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
-    FIRN_TRY(Stage(store.get(), staged, staging.temp_directory));
+    FIRN_TRY(Stage(staged, staging.temp_directory));
     if (flags_.is_dry_run) {
       return Preview(store.get(), staged);
     }
@@ -373,6 +346,10 @@ class LoadJob {
       text += (flags_.is_dry_run ? ", ignore " : ", ignored ") +
               Counted(staged.duplicates(), "duplicate row");
     }
+    if (staged.expired_rows() > 0) {
+      text += (flags_.is_dry_run ? ", ignore " : ", ignored ") +
+              Counted(staged.expired_rows(), "expired row");
+    }
     if (expired > 0) {
       text += ", ignored " + Counted(expired, "key") + " whose lease ended";
     }
@@ -382,7 +359,7 @@ class LoadJob {
     }
     input_.PrintSummary(context_.FormatResult({{"keys", keys},
                                                {"duplicates", staged.duplicates()},
-                                               {"expired", expired},
+                                               {"expired", staged.expired_rows() + expired},
                                                {"bad_rows", input_.bad_rows()}},
                                               text + "\n"));
     return kOk;

@@ -19,13 +19,13 @@ void DeclareLoadTableFlags(const Command& command, LoadFlags& flags) {
       .Check(InRange<std::uint32_t>(1, 1'000).Unlisted())
       .Excludes({"--columns"});
   command.Bind("--no-quotes", flags.ignores_quotes, "CSV: quotes are ordinary characters");
-  command.Bind("--quotes", flags.has_quotes, "CSV: quotes enclose cells; do not warn")
-      .Excludes({"--no-quotes"});
+  command.Bind("--quotes", flags.has_quotes, "CSV: quotes enclose cells").Excludes({"--no-quotes"});
   command.Bind("--unescape", flags.unescapes, "CSV: backslashes begin escapes, and \\N is null");
-  command.Bind("--unescape-quotes", flags.unescapes_quotes, "CSV: backslashes escape only quotes")
-      .Excludes({"--unescape", "--no-quotes"});
   command
-      .Bind("--keep-backslashes", flags.keeps_backslashes, "CSV: backslashes are text; do not warn")
+      .Bind("--unescape-quotes", flags.unescapes_quotes,
+            "CSV: backslashes escape only quotes, as in R")
+      .Excludes({"--unescape", "--no-quotes"});
+  command.Bind("--keep-backslashes", flags.keeps_backslashes, "CSV: backslashes are text")
       .Excludes({"--unescape", "--unescape-quotes"});
   command.Bind("--null", flags.null_text, "CSV: this text without quotes is null");
   command.Bind("--comment", flags.comment, "CSV: skip lines that begin with this, such as '#'");
@@ -101,7 +101,7 @@ void LoadFlags::Declare(const Command& command) {
   command.Bind("--no-expiry", drops_expiry, "Ignore the expiry times and leases of a dump");
   command.Bind("--format", format, "Format of each FILE [by its name or content]")
       .Check(OneOf({"json", "jsonl", "csv", "tsv"}));
-  command.Bind("--encoding", input.encoding, "Encoding, such as windows-1252 [UTF-8 or UTF-16]");
+  command.Bind("--encoding", input.encoding, "Encoding, such as windows-1252 [UTF-8]");
   command.Bind("--skip", skipped_lines, "Ignore this many lines at the start of each file");
   command.Bind("--array", input.array_field, "JSON: field that holds the rows, as in data.items");
   command.Bind("--transpose", input.transposes, "JSON: each field is a column, as pandas writes it")
@@ -124,7 +124,6 @@ void LoadFlags::Declare(const Command& command) {
 Result<transfer::InputOptions> LoadFlags::ReadInputOptions(const Command& command,
                                                            const ClientContext& context) const {
   transfer::InputOptions options = input;
-  options.format = transfer::FormatNamed(format);
   options.skipped_lines = skipped_lines;
   options.key_fields = ListItems(key_fields);
   if (command.Has("--key") && options.key_fields.empty()) {

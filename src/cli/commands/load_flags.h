@@ -17,7 +17,7 @@ namespace firn::cli {
 
 struct LoadFlags {
   void Declare(const Command& command);
-  // Leaves the format unset unless --format names it.
+  // Leaves the format unset, because it may differ for each file.
   Result<transfer::InputOptions> ReadInputOptions(const Command& command,
                                                   const ClientContext& context) const;
 

@@ -36,11 +36,7 @@ std::uint64_t UnreadBytes(std::uint64_t file_bytes, std::uint64_t read_bytes,
 
 Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLoad& staged) {
   FIRN_TRY(MeasureFiles());
-  options.note = [this](const std::string& note) {
-    progress_.Clear();
-    context_.Warn(note);
-  };
-  options.warn = [this](const std::string& doubt) { return WarnOrStop(doubt); };
+  options.warn = [this](const std::string& text) { return WarnOrStop(text); };
   WarnIfShortOfRoom(options, {}, all_bytes_);
   if (!flags_.bad_rows_path.empty() && !flags_.is_dry_run) {
     FIRN_TRY_ASSIGN(CommandOutput file,
@@ -55,15 +51,15 @@ Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLo
     FIRN_TRY(ReadFile(path, options, numberer, staged));
   }
   FIRN_TRY(staged.Finish());
-  if (bad_rows_ > 0 && staged.keys() == 0) {
+  if (bad_rows_ > 0 && staged.keys() + staged.expired_rows() == 0) {
     return transfer::BadInput("every row is bad, starting with " + first_cause_);
   }
   return bad_file_ ? bad_file_->Append(unwritten_) : Result<void>();
 }
 
-Result<void> LoadInput::WarnOrStop(const std::string& doubt) {
+Result<void> LoadInput::WarnOrStop(const std::string& text) {
   progress_.Clear();
-  return flags_.strict->WarnOrStop(doubt, context_.streams.err);
+  return flags_.strict->WarnOrStop(text, context_.streams.err);
 }
 
 // Also finds a missing file before the others are read.
@@ -103,7 +99,8 @@ void LoadInput::WarnIfShortOfRoom(const transfer::InputOptions& options, transfe
                         .advice = "choose another disk with --temp-dir"});
   if (!room) {
     has_warned_of_room_ = true;
-    options.note("warning: " + room.error().context);
+    progress_.Clear();
+    context_.Warn("warning: " + room.error().context);
   }
 }
 
@@ -138,7 +135,10 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
     return static_cast<std::size_t>(count);
   };
   options.is_stream = ::lseek(file, 0, SEEK_CUR) < 0;
-  options.format = options.format ? options.format : transfer::FormatOfPath(path);
+  const std::string format =
+      flags_.format.empty() ? transfer::FormatNameOfPath(path) : flags_.format;
+  options.format = transfer::FormatNamed(format);
+  options.is_json_lines = format == "jsonl" || format == "ndjson";
   return transfer::ReadRecords(name, read, options, sink);
 }
 

@@ -22,7 +22,7 @@ class LoadInput {
 
   // Finishes `staged`. Fails if all rows are bad.
   Result<void> Stage(transfer::InputOptions options, transfer::StagedLoad& staged);
-  Result<void> WarnOrStop(const std::string& doubt);
+  Result<void> WarnOrStop(const std::string& text);
   // The file of bad rows gets its name only if the load succeeds, so a failed one can be repeated.
   Result<void> KeepBadRows() { return bad_file_ ? bad_file_->Finish() : Result<void>(); }
   void DiscardBadRows() { bad_file_.reset(); }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds the numbered rows that a store already has, so that `firn load` can continue after them, or
-// warn before it replaces them. Reads only keys.
+// refuse to replace them. Reads only keys.
 #pragma once
 
 #include <cstdint>

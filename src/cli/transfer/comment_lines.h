@@ -2,7 +2,6 @@
 //
 // Recognizes lines of a table that may be comments, in order to advise --comment. Only that flag
 // makes the load skip them, because a row may begin with the same characters, as "#ff0000" does.
-// For the same reason, such a line that loads gets a note, at which --strict does not stop.
 #pragma once
 
 #include <string>

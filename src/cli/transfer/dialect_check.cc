@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text/ascii.h"
 #include "cli/transfer/spreadsheet_guard.h"
+#include "cli/transfer/text_input.h"
 
 namespace firn::transfer {
 namespace {
@@ -58,10 +59,8 @@ std::string AdviceOnEscapes(std::string_view text, char separator, const InputOp
              : "";
 }
 
-DialectCheck::DialectCheck(const TextInput& input, const TableHeader& header,
-                           const InputOptions& options)
-    : input_(input),
-      header_(header),
+DialectCheck::DialectCheck(const TableHeader& header, const InputOptions& options)
+    : header_(header),
       options_(options),
       is_often_unquoted_((header.dialect.separator == '\t' || header.dialect.separator == '|') &&
                          !(header.is_quoted && options.columns.empty())),
@@ -69,22 +68,15 @@ DialectCheck::DialectCheck(const TextInput& input, const TableHeader& header,
       doubts_quotes_(!options.is_dump() && !options.has_quotes.has_value()),
       doubts_guards_(!options.is_dump() && !options.has_guards.has_value()) {}
 
-Result<void> DialectCheck::WarnOnce(bool& doubts, const std::string& doubt) {
-  return std::exchange(doubts, false) ? options_.warn(input_.Where(line_) + doubt) : Result<void>();
-}
-
-Result<void> DialectCheck::ObserveHeader() {
-  line_ = header_.line;
+Result<void> DialectCheck::CheckHeader() const {
   for (const std::string& name : header_.names) {
-    FIRN_TRY(header_.value_column ? Result<void>() : ObserveGuard(name));
+    FIRN_TRY(header_.value_column ? Result<void>() : CheckGuard(name));
   }
   return {};
 }
 
-Result<void> DialectCheck::Observe(const TableRow& row) {
-  line_ = input_.line();
-  FIRN_TRY(ObserveLines(row));
-  const std::string_view text = input_.text().substr(0, row.bytes());
+Result<void> DialectCheck::Check(const TableRow& row, std::string_view text) const {
+  FIRN_TRY(CheckLines(row, text));
   const auto has = [text](char c) { return text.contains(c); };
   if (!(doubts_escapes_ && has('\\')) && !(doubts_guards_ && has('\'')) &&
       !(doubts_quotes_ && is_often_unquoted_ && has('"'))) {
@@ -92,53 +84,43 @@ Result<void> DialectCheck::Observe(const TableRow& row) {
   }
   for (std::size_t column = 0; column < row.cells().size(); ++column) {
     if (const Cell& cell = row.cells()[column]; header_.IsLoaded(column)) {
-      FIRN_TRY(cell.is_quoted ? ObserveQuotes(cell.text) : ObserveBackslashes(cell.text));
-      FIRN_TRY(ObserveGuard(cell.text));
+      FIRN_TRY(cell.is_quoted ? CheckQuotes(cell.text) : CheckBackslashes(cell.text));
+      FIRN_TRY(CheckGuard(cell.text));
     }
   }
   return {};
 }
 
-Result<void> DialectCheck::ObserveMalformed(std::string_view text) {
-  line_ = input_.line();
-  const std::string advice = AdviceOnEscapes(text, header_.dialect.separator, options_);
-  return advice.empty() ? Result<void>()
-                        : WarnOnce(doubts_escapes_, "the row is malformed, and " + advice);
-}
-
-Result<void> DialectCheck::ObserveGuard(std::string_view cell) {
+Result<void> DialectCheck::CheckGuard(std::string_view cell) const {
   if (!doubts_guards_ || WithoutGuard(cell).size() == cell.size()) {
     return {};
   }
-  return WarnOnce(doubts_guards_,
-                  "the cell " + Quoted(cell) +
-                      " begins with an apostrophe: add --apostrophes remove if 'firn dump' put it "
-                      "there for spreadsheets, or --apostrophes keep if it is text");
+  return BadInput("the cell " + Quoted(cell) +
+                  " begins with an apostrophe: add --apostrophes remove if 'firn dump' put it "
+                  "there for spreadsheets, or --apostrophes keep if it is text");
 }
 
-Result<void> DialectCheck::ObserveBackslashes(std::string_view cell) {
+Result<void> DialectCheck::CheckBackslashes(std::string_view cell) const {
   if (!doubts_escapes_ || cell.find('\\') == cell.npos || options_.null_text == cell) {
     return {};
   }
   const bool has_tabs = header_.dialect.separator == '\t';
   if (cell == "\\N") {
-    return WarnOnce(
-        doubts_escapes_,
+    return BadInput(
         std::string("a cell is \\N, which databases write for null: ") +
-            (has_tabs
-                 ? "add --unescape for an export of PostgreSQL, MySQL or ClickHouse, --null '\\N' "
-                   "if it is the only escape"
-                 : "add --null '\\N' if it is the only escape, --unescape for an export of MySQL") +
-            ", or --keep-backslashes if it is text");
+        (has_tabs
+             ? "add --unescape for an export of PostgreSQL, MySQL or ClickHouse, --null '\\N' "
+               "if it is the only escape"
+             : "add --null '\\N' if it is the only escape, --unescape for an export of MySQL") +
+        ", or --keep-backslashes if it is text");
   }
   if (((has_tabs && is_often_unquoted_) || cell.ends_with('\\')) && HasOnlyEscapes(cell)) {
-    return WarnOnce(doubts_escapes_,
-                    "the cell " + Quoted(cell) + " may have an escape: " + kEscapeChoice);
+    return BadInput("the cell " + Quoted(cell) + " may have an escape: " + kEscapeChoice);
   }
   return {};
 }
 
-Result<void> DialectCheck::ObserveQuotes(std::string_view cell) {
+Result<void> DialectCheck::CheckQuotes(std::string_view cell) const {
   if (!doubts_quotes_ || !is_often_unquoted_) {
     return {};
   }
@@ -148,24 +130,21 @@ Result<void> DialectCheck::ObserveQuotes(std::string_view cell) {
   if (needs_quotes && options_.escapes != Escapes::kAll) {
     return {};
   }
-  return WarnOnce(doubts_quotes_, "the cell " + Quoted(cell) +
-                                      " is in quotes that it does not need: " + kQuoteChoice);
+  return BadInput("the cell " + Quoted(cell) +
+                  " is in quotes that it does not need: " + kQuoteChoice);
 }
 
 // Two stray quotes swallow the rows between them, even in a column that is not loaded.
-Result<void> DialectCheck::ObserveLines(const TableRow& row) {
-  if (!doubts_lines_ || row.lines() == 1 ||
-      !SplitsIntoRows(input_.text().substr(0, row.bytes()), header_)) {
+Result<void> DialectCheck::CheckLines(const TableRow& row, std::string_view text) const {
+  if (!doubts_quotes_ || row.lines() == 1 || !SplitsIntoRows(text, header_)) {
     return {};
   }
   for (const Cell& cell : row.cells()) {
-    const std::string_view text = cell.text;
     const bool is_prose =
-        !is_often_unquoted_ && text.find(std::string{header_.dialect.separator, ' '}) != text.npos;
-    if (cell.is_quoted && !is_prose && text.find_first_of("\r\n") != text.npos &&
-        text.find('"') == text.npos) {
-      return WarnOnce(doubts_lines_, "the quoted cell " + Quoted(text) +
-                                         " spans lines that look like rows: " + kQuoteChoice);
+        !is_often_unquoted_ && cell.text.contains(std::string{header_.dialect.separator, ' '});
+    if (cell.is_quoted && !is_prose && CountLineEnds(cell.text) > 0 && !cell.text.contains('"')) {
+      return BadInput("the quoted cell " + Quoted(cell.text) +
+                      " spans lines that look like rows: " + kQuoteChoice);
     }
   }
   return {};

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 
 #include "base/check.h"
+#include "db/database_handle.h"
 #include "db/keyspace_options.h"
 #include "format/expiry.h"
 
@@ -15,6 +17,17 @@ template <typename Target>
 auto PutEntry(Target& target, const BatchEntry& entry) {
   return entry.expires ? target.Put(entry.key, entry.value, *entry.expires)
                        : target.Put(entry.key, entry.value);
+}
+
+// The library gives each put without an expiry the default lifetime that its handle has cached.
+// This handle has none. The stored options do not change, so a crash cannot lose the lifetime.
+Database WithoutDefaultLifetime(const Database& keyspace) {
+  using internal::DatabaseHandle;
+  const DatabaseHandle& handle = DatabaseHandle::Of(keyspace);
+  return Database(std::make_unique<DatabaseHandle>(
+      handle.engine_reference(),
+      std::make_shared<internal::Keyspace>(handle.keyspace()->name, handle.keyspace()->number),
+      DatabaseHandle::OnDestruction::kLeavesOpen));
 }
 
 }  // namespace
@@ -74,18 +87,15 @@ Result<void> DirectoryLoad::Put(const Record& record) {
   return {};
 }
 
-// A declared keyspace has no default TTL during the load, because a dump states each key's expiry.
 Result<void> DirectoryLoad::BeginKeyspace() {
   FIRN_TRY(ReportProgress());
   const StagedKeyspace& staged = current();
   if (!staged.name.empty()) {
     FIRN_TRY_ASSIGN(options_before_, StoredKeyspaceOptions(database_, staged.name));
-    KeyspaceOptions options;
-    if (staged.options) {
-      options = {.compression = staged.options->compression,
-                 .expire_after = std::chrono::milliseconds(0)};
+    FIRN_TRY_ASSIGN(keyspace_, database_.Keyspace(staged.name, staged.options));
+    if (staged_.ignores_lifetimes()) {
+      keyspace_ = WithoutDefaultLifetime(keyspace_);
     }
-    FIRN_TRY_ASSIGN(keyspace_, database_.Keyspace(staged.name, options));
   }
   return current_ == 0 ? BeginBulkLoad() : Result<void>();
 }
@@ -125,7 +135,6 @@ Result<void> DirectoryLoad::FinishKeyspace() {
     is_in_doubt_ = finished.error().code == ErrorCode::kIo;
     return finished;
   }
-  const StagedKeyspace& staged = current();
   unsynced_keys_ += std::exchange(keys_, 0);
   ++current_;
   if (load_) {
@@ -134,9 +143,6 @@ Result<void> DirectoryLoad::FinishKeyspace() {
   load_.reset();
   batch_.Clear();
   keyspace_ = {};
-  if (staged.options && staged.options->expire_after) {
-    FIRN_TRY(database_.Keyspace(staged.name, *staged.options));
-  }
   return {};
 }
 

@@ -82,6 +82,18 @@ TEST(DirectoryLoad, DuplicatesFailOrKeepTheChosenRow) {
   EXPECT_EQ(List(engine), "[first]\na=2\nb=4\n[first] a=2\n[first] b=1\n");
 }
 
+TEST(DirectoryLoad, AnExpiredRowChangesNothingAndStillSupersedesItsDuplicates) {
+  TestEngine engine;
+  engine.Open(SmallOptions()).value();
+  Load(engine, "key,value\na,live\n");
+  Load(engine,
+       R"({"key":"a","value":"superseded"})"
+       R"({"key":"a","value":"expired","expires_at_ms":1})"
+       R"({"key":"b","value":"new"})",
+       {.duplicates = Duplicates::kKeepLast, .now_ms = 1});
+  EXPECT_EQ(List(engine), "a=live\nb=new\n");
+}
+
 TEST(DirectoryLoad, StagingRefusesWhatTheTargetCannotKeep) {
   const std::string keyspace = R"({"keyspace":"s"})";
   const std::string expiring = R"({"key":"k","value":"","expires_at_ms":1})";

@@ -22,11 +22,11 @@ std::string ExtensionOf(std::string_view path) {
                                                            : text::LowerCase(path.substr(dot + 1));
 }
 
-std::optional<FileFormat> FormatOfPath(std::string_view path) {
+std::string FormatNameOfPath(std::string_view path) {
   if (const std::string extension = ExtensionOf(path); extension == "gz" || extension == "zst") {
     path.remove_suffix(extension.size() + 1);
   }
-  return FormatNamed(ExtensionOf(path));
+  return ExtensionOf(path);
 }
 
 }  // namespace firn::transfer

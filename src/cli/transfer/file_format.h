@@ -16,7 +16,7 @@ enum class FileFormat : std::uint8_t { kJsonLines, kCsv, kTsv };
 std::optional<FileFormat> FormatNamed(std::string_view name);
 // In lower case and without the dot. Empty if there is none.
 std::string ExtensionOf(std::string_view path);
-// Ignores .gz and .zst.
-std::optional<FileFormat> FormatOfPath(std::string_view path);
+// The extension before any .gz or .zst.
+std::string FormatNameOfPath(std::string_view path);
 
 }  // namespace firn::transfer

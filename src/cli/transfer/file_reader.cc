@@ -107,11 +107,16 @@ Result<void> ReadRecords(const std::string& name, ByteSource source, const Input
   FIRN_TRY_ASSIGN(TextInput input,
                   TextInput::Open(name, std::move(source), options.encoding, options.memory_bytes));
   FIRN_TRY_ASSIGN(const std::string skipped_line, SkipToContent(input, options));
-  const bool is_json =
-      options.format ? options.format == FileFormat::kJsonLines
-                     : LooksLikeJson(text::Trim(input.text())) ||
-                           (GivenTableFlag(options) == nullptr &&
-                            LooksLikeJsonValues(text::Trim(input.text().substr(0, kSniffedBytes))));
+  // The NUL of a line end in UTF-16LE follows it.
+  const std::string_view start = input.text().substr(0, kSniffedBytes);
+  const std::string_view line = start.substr(0, std::min(start.find('\n'), start.size()) + 2);
+  if (const Result<void> checked = RejectNul(line, options); !checked) {
+    return input.Locate(checked.error());
+  }
+  const bool is_json = options.format ? options.format == FileFormat::kJsonLines
+                                      : LooksLikeJson(text::Trim(input.text())) ||
+                                            (GivenTableFlag(options) == nullptr &&
+                                             LooksLikeJsonValues(text::Trim(start)));
   if (const char* flag = GivenJsonFlag(options); !is_json && flag != nullptr) {
     return BadInput(name + " is read as CSV or TSV, but " + flag +
                     " is for JSON: remove it, or add --format json");

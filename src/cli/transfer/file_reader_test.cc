@@ -5,6 +5,8 @@
 #include <zlib.h>
 #include <zstd.h>
 
+#include <optional>
+
 #include "base/list_items.h"
 #include "base/saved_text.h"
 #include "cli/transfer/records_testing.h"
@@ -17,8 +19,8 @@ using namespace std::string_literals;
 
 const InputOptions kById{.key_fields = {"id"}, .value_field = "name"};
 
-// Lines of the file end in LF. <CR>, <TAB>, <SP>, <BOM> and <E9> stand for those bytes, <> for
-// nothing, and <END> ends the file.
+// Lines of the file end in LF. <CR>, <TAB>, <SP>, <BOM>, <NUL> and <E9> stand for those bytes, <>
+// for nothing, and <END> ends the file.
 std::string FileOf(const golden::Command& command) {
   std::string file;
   for (const std::string& line : command.input) {
@@ -26,8 +28,8 @@ std::string FileOf(const golden::Command& command) {
   }
   file.resize(std::min(file.size(), file.find("<END>")));
   constexpr std::pair<std::string_view, std::string_view> kNames[] = {
-      {"<CR>", "\r"},   {"<TAB>", "\t"}, {"<SP>", " "}, {"<BOM>", kByteOrderMark},
-      {"<E9>", "\xe9"}, {"<>", ""}};
+      {"<CR>", "\r"},   {"<TAB>", "\t"},      {"<SP>", " "}, {"<BOM>", kByteOrderMark},
+      {"<E9>", "\xe9"}, {"<NUL>", {"\0", 1}}, {"<>", ""}};
   for (const auto& [name, bytes] : kNames) {
     for (std::size_t at = file.find(name); at != file.npos; at = file.find(name, at)) {
       file.replace(at, name.size(), bytes);
@@ -94,31 +96,25 @@ TEST(FileReader, ReadsJsonDocumentsOrNamesLineAndCause) {
   golden::RunFile("src/cli/transfer/testdata/json_documents.golden", Read);
 }
 
-TEST(FileReader, NeverLoadsASeamOrACommentSilently) {
+TEST(FileReader, RefusesASeamOrAPossibleComment) {
   golden::RunFile("src/cli/transfer/testdata/seams.golden", Read);
   golden::RunFile("src/cli/transfer/testdata/comments.golden", Read);
 }
 
-TEST(FileReader, WarnsWhereATableHasTwoReadings) {
+TEST(FileReader, RefusesATableWithTwoReadings) {
   golden::RunFile("src/cli/transfer/testdata/dialects.golden", Read);
 }
 
-// The records of a table, and whether it gets a warning.
-std::pair<std::string, bool> ReadBelowHeader(const std::string& rows, char separator) {
+// The records of a table, or nothing if it is refused.
+std::optional<std::string> ReadBelowHeader(const std::string& rows, char separator) {
   std::string file = "id~name\n" + rows;
   std::ranges::replace(file, '~', separator);
-  bool has_warning = false;
-  InputOptions options = kById;
-  options.warn = [&has_warning](const std::string& /*doubt*/) {
-    has_warning = true;
-    return Result<void>();
-  };
   ListingSink sink;
-  EXPECT_TRUE(ReadRecords("f", SourceOfBytes(file), options, sink).has_value()) << file;
-  return {sink.text, has_warning};
+  return ReadRecords("f", SourceOfBytes(file), kById, sink) ? std::optional(sink.text)
+                                                            : std::nullopt;
 }
 
-TEST(FileReader, OtherRowsChangeNeitherACellNorWhetherItGetsAWarning) {
+TEST(FileReader, OtherRowsChangeNeitherACellNorWhetherItIsRefused) {
   const std::string rows[] = {"1~Low\n",         "1~C:\\temp\n",  "1~D:\\Users\n",
                               "1~\\N\n",         "1~a\\\n",       "1~\"Heroes\"\n",
                               "1~\"Heroes!\"\n", "1~12\" disk\n", "1~\"a\"\"b\"\n",
@@ -126,10 +122,10 @@ TEST(FileReader, OtherRowsChangeNeitherACellNorWhetherItGetsAWarning) {
   for (const char separator : {',', '\t', '|'}) {
     for (const std::string& first : rows) {
       for (const std::string& second : rows) {
-        const auto [one, one_warns] = ReadBelowHeader(first, separator);
-        const auto [other, other_warns] = ReadBelowHeader(second, separator);
+        const std::optional<std::string> one = ReadBelowHeader(first, separator);
+        const std::optional<std::string> other = ReadBelowHeader(second, separator);
         EXPECT_EQ(ReadBelowHeader(first + second, separator),
-                  std::pair(one + other, one_warns || other_warns));
+                  one && other ? std::optional(*one + *other) : std::nullopt);
       }
     }
   }
@@ -166,31 +162,27 @@ TEST(FileReader, ReadsUtf16AndUtf32) {
             "error: f, line 4: the text is not valid UTF-16LE: check --encoding\n");
 }
 
-TEST(FileReader, JoinedFilesOfAnyEncodingsLoadExactlyOrAreReported) {
-  const std::vector<std::string> files = {"1,ann\n",
-                                          "\xef\xbb\xbf"s + "1,ann\n",
-                                          Encoded<char16_t>(u"\ufeff1,ann\n", false),
-                                          Encoded<char16_t>(u"\ufeff1,ann\n", true),
-                                          Encoded<char16_t>(u"1,ann\n", false),
-                                          Encoded<char32_t>(U"\ufeff1,ann\n", false),
-                                          Encoded<char32_t>(U"\ufeff1,ann\n", true)};
-  for (const char* encoding : {"", "windows-1252", "utf-8", "gb18030"}) {
-    InputOptions options = kById;
-    options.columns = {"id", "name"};
-    options.separator = ',';
-    options.pads_rows = true;  // Lets almost any line load.
-    options.encoding = encoding;
-    for (const std::string& first : files) {
-      for (const std::string& second : files) {
-        const std::string listing = ListFile(SourceOfBytes(first + second, 3), options);
-        const bool is_exact = listing == "1=ann\n1=ann\n";
-        const bool is_reported =
-            listing.find("warning: ") != listing.npos || listing.find("error: ") != listing.npos;
-        EXPECT_TRUE(is_exact || is_reported) << encoding << ": " << listing;
-        EXPECT_TRUE(is_exact || first != second || !options.encoding.empty()) << listing;
-      }
+TEST(FileReader, RefusesUtf16WithoutAMarkUntilItsEncodingIsNamed) {
+  for (const bool is_big_endian : {false, true}) {
+    for (const std::u16string_view rows : {u"1,ann\n", u"да,нет\n", u"{\"id\":1}\n"}) {
+      InputOptions options = kById;
+      options.columns = {"id", "name"};
+      const std::string listing =
+          ListFile(SourceOfBytes(Encoded(rows, is_big_endian)), options, true);
+      EXPECT_TRUE(listing.starts_with("error: ") && listing.contains("--encoding")) << listing;
     }
+    InputOptions options = kById;
+    options.encoding = is_big_endian ? "utf-16be" : "utf-16le";
+    EXPECT_EQ(
+        ListFile(SourceOfBytes(Encoded<char16_t>(u"id,name\nда,нет\n", is_big_endian)), options),
+        "да=нет\n");
   }
+}
+
+TEST(FileReader, KeepsTheLastLetterOfAnEncodingThatHoldsItBack) {
+  InputOptions options = kById;
+  options.encoding = "windows-1255";
+  EXPECT_EQ(ListFile(SourceOfBytes("id,name\n1,\xe0\xe9\xec\xfa"), options), "1=אילת\n");
 }
 
 std::string Gzip(std::string text) {

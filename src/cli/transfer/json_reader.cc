@@ -30,8 +30,8 @@ class JsonReader {
     }
     FIRN_TRY(has_lines ? ReadLines() : ReadSequence());
     if (objects_ == 1 && !advice_.empty()) {
-      return options_.warn(start.Describe() + ": the whole file is one row; " + advice_ +
-                           "; if it is a row, enclose it in an array");
+      return BadInput(start.Describe() + ": the whole file would be one row; " + advice_ +
+                      "; if it is a row, add --format jsonl");
     }
     return {};
   }
@@ -140,7 +140,7 @@ class JsonReader {
     const bool is_first = ++objects_ == 1;
     Result<void> read = rows_.Read(object, origin);
     if (read) {
-      if (is_first && options_.numbers_rows) {
+      if (is_first && options_.numbers_rows && !options_.is_json_lines) {
         const bool names_field = options_.has_row_keys() || options_.value_field;
         advice_ = names_field ? AdviceForWholeTable(object) : AdviceWithMembers(object);
       }
@@ -199,10 +199,10 @@ class JsonReader {
     if (first == '{') {
       return BadInput(cursor_.Expected("a JSON array").context + "; " + kMembersAdvice);
     }
-    if (has_scalar_row_ && !options_.array_field && !std::exchange(has_warned_of_arrays_, true)) {
-      FIRN_TRY(options_.warn(input_.Where(input_.line()) +
-                             "another array begins, and each element counts as a row: if each "
-                             "array is a row, enclose them in one array, as 'jq -s .' does"));
+    if (has_scalar_row_ && !options_.array_field) {
+      return input_.Locate(
+          BadInput("another array begins: if each array is a row, enclose them with 'jq -s .'; if "
+                   "each element is a row, join them with 'jq -s add'"));
     }
     std::uint64_t items = 0;
     return cursor_.ForEachElement([&] { return ReadItem("", ++items); });
@@ -266,7 +266,6 @@ class JsonReader {
   std::uint64_t objects_ = 0;
   std::uint64_t arrays_ = 0;
   bool has_scalar_row_ = false;
-  bool has_warned_of_arrays_ = false;
   std::string advice_;  // For a first object that was loaded.
 };
 

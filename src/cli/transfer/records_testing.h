@@ -53,12 +53,11 @@ class ListingSink final : public RecordSink {
   std::string text;
 };
 
-// The records, notes, warnings and bad rows of a file called "f", or else its error.
+// The records, warnings and bad rows of a file called "f", or else its error.
 inline std::string ListFile(ByteSource source, InputOptions options = {}, bool sets_aside = false) {
   ListingSink sink;
-  options.note = [&sink](const std::string& note) { sink.text += "note: " + note + "\n"; };
-  options.warn = [&sink](const std::string& doubt) {
-    sink.text += "warning: " + doubt + "\n";
+  options.warn = [&sink](const std::string& text) {
+    sink.text += "warning: " + text + "\n";
     return Result<void>();
   };
   if (sets_aside) {

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Recognizes the place where two files of a table were joined, as by `cat`, so that it never
-// becomes data silently. The next file may bring its own header or encoding, and the previous one
-// may lack its last line end. The reader itself drops the byte order mark of a later file.
-//
-// Another encoding garbles the row, and gets a warning. A single valid file can show each of the
-// other signs, so they get a note, at which --strict does not stop.
+// Refuses the place where two files of a table were joined, as by `cat`. The next file may bring
+// another header, so that its cells would land in the wrong fields, and the previous one may lack
+// its last line end. The reader itself drops the byte order mark of a later file.
 #pragma once
 
 #include <string>
@@ -15,37 +12,29 @@
 #include "cli/transfer/input_options.h"
 #include "cli/transfer/table_header.h"
 #include "cli/transfer/table_row.h"
-#include "cli/transfer/text_input.h"
 
 namespace firn::transfer {
 
+inline constexpr const char* kInnerMark =
+    "the row has a byte order mark, as where a file without a last line end meets the next: pass "
+    "the files one by one instead of joining them, or quote the cell if the mark is text";
+
 class SeamCheck {
  public:
-  SeamCheck(const TextInput& input, const TableHeader& header, const InputOptions& options);
+  SeamCheck(const TableHeader& header, const InputOptions& options)
+      : header_(header), options_(options) {}
 
   // Takes a line above the data that the load ignores. A later file would repeat it.
   void AddIgnoredLine(std::string_view line);
-  // Takes each row that is about to be loaded, which is at the start of the input. Warns once, and
-  // notes once.
-  Result<void> Observe(const TableRow& row, bool follows_mark);
-
-  // For a row that cannot be loaded: the seam that explains it, with advice, or "".
-  std::string ExplainMalformed(std::string_view text) const;
-  // The cause for a row that is not UTF-8.
-  std::string ExplainEncoding(std::string_view text) const;
+  // `row` has a cell for each column, and was parsed from `text`. An error does not name the line.
+  Result<void> Check(const TableRow& row, std::string_view text, bool follows_mark) const;
 
  private:
-  bool StartsOtherEncoding(std::string_view text) const;
-  bool HasOnlyNames(const TableRow& row) const;
-  const char* DoubtAbout(const TableRow& row, std::string_view text, bool follows_mark) const;
+  bool ResemblesHeader(const TableRow& row) const;
 
-  const TextInput& input_;
   const TableHeader& header_;
   const InputOptions& options_;
   std::vector<std::string> ignored_lines_;
-  bool is_surely_utf8_;  // It has a mark, or has had a valid character beyond ASCII.
-  bool has_warned_ = false;
-  bool has_noted_ = false;
 };
 
 }  // namespace firn::transfer

@@ -5,6 +5,7 @@
 #include "cli/transfer/staged_load.h"
 
 #include <bit>
+#include <chrono>
 
 #include "base/check.h"
 #include "base/coding.h"
@@ -63,8 +64,9 @@ Result<void> StagedLoad::AddKeyspace(std::string_view name, const KeyspaceOption
   }
   FIRN_TRY_ASSIGN(const std::uint32_t number, NumberOfKeyspace(name));
   keyspaces_[number].options = options;
-  if (options_.drops_expiry) {
-    keyspaces_[number].options->expire_after.reset();
+  // A keyspace that is declared without a lifetime loses the one that it has.
+  if (options_.drops_expiry || !options.expire_after) {
+    keyspaces_[number].options.expire_after = std::chrono::milliseconds(0);
   }
   return {};
 }
@@ -121,11 +123,7 @@ Result<void> StagedLoad::Add(const Record& record) {
   FIRN_TRY(CheckLimits(record, !keyspaces_[number].name.empty()));
   if (!options_.drops_expiry) {
     FIRN_TRY(CheckExpiry(record));
-  }
-  if (options_.drops_expiry || record.expires_at_ms == 0) {
-    ++keyspaces_[number].permanent_rows;
-  } else if (record.expires_at_ms <= options_.now_ms && ++expired_rows_ == 1) {
-    first_expired_key_ = record.key;
+    has_expired_rows_ = has_expired_rows_ || HasExpired(record);
   }
   has_key_under_mark_ = has_key_under_mark_ || (number == 0 && IsKeyspaceKey(record.key));
   key_.clear();
@@ -146,6 +144,10 @@ Result<void> StagedLoad::Add(const Record& record) {
   return sorter_.Add({.key = key_ += record.key,
                       .rank = options_.duplicates == Duplicates::kKeepLast ? ~rows_ : rows_,
                       .value = value_ += record.value});
+}
+
+bool StagedLoad::HasExpired(const Record& record) const {
+  return record.expires_at_ms != 0 && record.expires_at_ms <= options_.now_ms;
 }
 
 Record StagedLoad::RecordOf(const SortItem& item) const {
@@ -192,20 +194,26 @@ Error StagedLoad::DescribeDuplicate(const std::string& key) {
   return sorter_.ForEach(ExternalSorter::Content::kKeysAndValues, visit).error();
 }
 
+// An expired row still wins among duplicates, so that the row that it supersedes does not return.
 Result<void> StagedLoad::Finish() {
+  using enum ExternalSorter::Content;
   FIRN_TRY(sorter_.Finish());
   key_.clear();
   bool has_duplicate = false;
-  const Result<void> counted =
-      sorter_.ForEach(ExternalSorter::Content::kKeys, [&](const SortItem& item) -> Result<void> {
-        if (item.key != key_) {
-          key_ = item.key;
-          ++keys_;
-          return {};
-        }
-        has_duplicate = options_.duplicates == Duplicates::kFail;
-        return has_duplicate ? Error{ErrorCode::kAlreadyExists} : Result<void>();
-      });
+  const auto count = [&](const SortItem& item) -> Result<void> {
+    if (item.key == key_) {
+      has_duplicate = options_.duplicates == Duplicates::kFail;
+      return has_duplicate ? Error{ErrorCode::kAlreadyExists} : Result<void>();
+    }
+    key_ = item.key;
+    if (!has_expired_rows_ || !HasExpired(RecordOf(item))) {
+      ++keys_;
+    } else if (++expired_rows_ == 1) {
+      first_expired_key_ = RecordOf(item).key;
+    }
+    return {};
+  };
+  const Result<void> counted = sorter_.ForEach(has_expired_rows_ ? kKeysAndValues : kKeys, count);
   return has_duplicate ? DescribeDuplicate(key_) : counted;
 }
 
@@ -219,7 +227,8 @@ Result<void> StagedLoad::ForEach(const RecordVisitor& visit) {
                              }
                              key_ = item.key;
                            }
-                           return visit(RecordOf(item));
+                           const Record record = RecordOf(item);
+                           return HasExpired(record) ? Result<void>() : visit(record);
                          });
 }
 

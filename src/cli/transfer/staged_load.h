@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,16 +27,15 @@ struct StagingOptions {
   std::size_t keyspace_name_bytes_max = kKeyBytesMax - kKeyspacePrefixBytes;
   Duplicates duplicates = Duplicates::kFail;
   bool drops_expiry = false;
-  bool is_dump = false;     // No flag can then change the keys.
-  std::int64_t now_ms = 0;  // For expired_rows.
+  bool is_dump = true;      // No flag can then change the keys, and each row states its expiry.
+  std::int64_t now_ms = 0;  // Rows that have expired by then are left out.
   std::size_t memory_bytes = std::size_t{64} << 20;
   std::string temp_directory = ".";
 };
 
 struct StagedKeyspace {
-  std::string name;                          // Empty for the database itself.
-  std::optional<KeyspaceOptions> options{};  // If the file declares the keyspace.
-  std::uint64_t permanent_rows = 0;
+  std::string name;           // Empty for the database itself.
+  KeyspaceOptions options{};  // To set. Empty unless the file declares the keyspace.
 };
 
 class StagedLoad final : public RecordSink {
@@ -48,7 +46,7 @@ class StagedLoad final : public RecordSink {
   Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) override;
   Result<void> Add(const Record& record) override;
   SortSize size() const { return sorter_.size(); }
-  // Sorts, and finds duplicate keys.
+  // Sorts, and finds duplicate keys and expired rows.
   Result<void> Finish();
 
   // These are for after Finish. Records come in the order of keyspaces(), and then of their keys.
@@ -57,9 +55,12 @@ class StagedLoad final : public RecordSink {
   // The position in keyspaces(). The first one has any name that the files do not mention.
   std::size_t IndexOf(std::string_view keyspace) const;
   std::uint64_t keys() const { return keys_; }
-  std::uint64_t duplicates() const { return rows_ - keys_; }
+  std::uint64_t duplicates() const { return rows_ - keys_ - expired_rows_; }
+  // These are left out, because writing one would delete the stored key of its name.
   std::uint64_t expired_rows() const { return expired_rows_; }
   const std::string& first_expired_key() const { return first_expired_key_; }
+  // Whether a row without an expiry is permanent even in a keyspace with a default lifetime.
+  bool ignores_lifetimes() const { return options_.is_dump; }
   // Names the file only if the load has several.
   std::string Describe(Origin origin) const;
 
@@ -67,6 +68,7 @@ class StagedLoad final : public RecordSink {
   Result<std::uint32_t> NumberOfKeyspace(std::string_view name);
   Result<void> CheckLimits(const Record& record, bool is_in_keyspace) const;
   Result<void> CheckExpiry(const Record& record) const;
+  bool HasExpired(const Record& record) const;
   Record RecordOf(const SortItem& item) const;
   Error DescribeDuplicate(const std::string& key);
 
@@ -78,6 +80,7 @@ class StagedLoad final : public RecordSink {
   std::string key_;
   std::string value_;
   bool has_key_under_mark_ = false;  // A cluster allows those until it has a keyspace.
+  bool has_expired_rows_ = false;    // Counts duplicates too.
   std::uint64_t rows_ = 0;
   std::uint64_t keys_ = 0;
   std::uint64_t expired_rows_ = 0;

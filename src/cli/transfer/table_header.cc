@@ -21,6 +21,7 @@ namespace {
 // The header must be within both limits, unless it is the first row.
 constexpr std::size_t kSearchedBytes = std::size_t{1} << 20;
 constexpr std::size_t kSearchedRows = 30;
+constexpr std::string_view kSeparators = ",;\t|";
 
 using Names = std::vector<std::string>;
 
@@ -33,7 +34,8 @@ struct HeaderCandidate {
   std::uint64_t lines = 0;
   std::size_t bytes = 0;
   bool has_title = false;  // A row above it has one cell.
-  bool has_table = false;  // A row above it has several cells.
+  // A row above it has several cells, or two rows above it would have with other separators.
+  bool has_table = false;
 };
 
 // Prefers the exact name to one in another case.
@@ -87,9 +89,9 @@ Error NoSuchColumn(const Names& names, const InputOptions& options) {
                   (options.columns.empty() ? ". If it is no header, add --columns" : ""));
 }
 
-// Consumes Excel's line "sep=;", if there is one.
+// Consumes Excel's line "sep=;" or the top border of a box, if there is one.
 Result<std::string> SeparatorsToTry(TextInput& input, const InputOptions& options) {
-  std::string separators = options.format == FileFormat::kTsv ? "\t,;|" : ",;\t|";
+  std::string separators(options.format == FileFormat::kTsv ? "\t,;|" : kSeparators);
   std::string_view line = input.text().substr(0, input.text().find_first_of("\r\n"));
   // R's write.table separates quoted names with spaces.
   if (const std::size_t closing = line.find('"', 1);
@@ -101,6 +103,8 @@ Result<std::string> SeparatorsToTry(TextInput& input, const InputOptions& option
   }
   if (line.size() == 5 && text::LowerCase(line).starts_with("sep=")) {
     separators = line.substr(4);
+    FIRN_TRY(input.SkipLine());
+  } else if (options.reads_padded_table() && line.starts_with("+-")) {
     FIRN_TRY(input.SkipLine());
   }
   return options.separator ? std::string(1, *options.separator) : separators;
@@ -120,6 +124,7 @@ Result<void> AddCandidates(const TextInput& input, const InputOptions& options,
                            const Dialect& tried, std::vector<HeaderCandidate>& candidates) {
   HeaderCandidate next;
   TableRow row;
+  std::size_t split_titles = 0;
   const bool has_header = options.columns.empty();
   for (std::size_t added = 0; added < kSearchedRows;) {
     const std::string_view text = input.text().substr(next.bytes_above);
@@ -145,7 +150,11 @@ Result<void> AddCandidates(const TextInput& input, const InputOptions& options,
       ++added;
     }
     next.has_title = next.has_title || next.filled == 1;
-    next.has_table = next.has_table || next.filled > 1;
+    const auto would_split = [](const std::string& name) {
+      return name.find_first_of(kSeparators) != name.npos;
+    };
+    split_titles += std::ranges::any_of(next.header.names, would_split) ? 1 : 0;
+    next.has_table = next.has_table || next.filled > 1 || split_titles > 1;
     next.lines_above += next.lines;
     next.bytes_above += next.bytes;
   }
@@ -177,10 +186,8 @@ void MakeNamesDistinct(Names& names) {
 void NameColumns(TableHeader& header, std::string_view below, const InputOptions& options) {
   Names& names = header.names;
   const bool may_have_index = !options.is_dump() && options.columns.empty();
-  const char separator = header.dialect.separator;
-  if (TableRow row; may_have_index && header.is_quoted && (separator == ' ' || separator == '\t') &&
-                    row.Parse(below, true, header.dialect) && row.cells().front().is_quoted &&
-                    row.cells().size() == names.size() + 1) {
+  if (TableRow row; may_have_index && options.reads_r_table() &&
+                    row.Parse(below, true, header.dialect) && HasRowLabel(row, header)) {
     names.insert(names.begin(), "");
   }
   header.written_names = names;
@@ -207,9 +214,9 @@ std::vector<HeaderCandidate> FittingCandidates(const std::vector<HeaderCandidate
   std::vector<HeaderCandidate> fitting;
   std::ranges::copy_if(candidates, std::back_inserter(fitting), [&](const HeaderCandidate& row) {
     const Names& names = row.header.names;
-    return !options.columns.empty()         ? FitsColumns(names.size(), options)
-           : WantedColumns(options).empty() ? names.size() > 1 || widest == 1
-                                            : !MissingColumn(names, options);
+    return !options.columns.empty() ? FitsColumns(names.size(), options)
+           : options.names_column() ? !MissingColumn(names, options)
+                                    : names.size() > 1 || widest == 1;
   });
   return fitting;
 }
@@ -225,9 +232,12 @@ Error NoHeader(TextInput& input, const InputOptions& options,
   const std::string comments = marker.empty() ? "" : "; " + AdviceOnComments(marker);
   const bool may_be_row = marker.empty() || (likely.header.names.size() > 1 &&
                                              !LooksLikeProseComment(input.text(), options));
+  const bool may_be_padded =
+      !options.is_dump() && !options.reads_padded_table() && !OffsetsOfRule(input.text()).empty();
   input.Consume(likely.bytes_above, likely.lines_above);
   if (options.columns.empty()) {
-    return BadInput(NoSuchColumn(likely.header.names, options).context + comments);
+    return BadInput(NoSuchColumn(likely.header.names, options).context + comments +
+                    (may_be_padded ? std::string("; ") + kPaddedTableAdvice : ""));
   }
   const std::string advice = AdviceOnEscapes(input.text().substr(0, likely.bytes),
                                              likely.header.dialect.separator, options);
@@ -247,24 +257,17 @@ Result<std::vector<Dialect>> DialectsToTry(TextInput& input, const InputOptions&
     return input.Locate(BadInput(
         "this table is drawn for a screen, which may shorten it: export it as CSV or JSON"));
   }
-  const std::vector<std::size_t> offsets = options.is_dump() || options.separator
-                                               ? std::vector<std::size_t>()
-                                               : OffsetsOfRule(input.text());
+  const std::vector<std::size_t> offsets = options.reads_padded_table() && !options.separator
+                                               ? OffsetsOfRule(input.text())
+                                               : std::vector<std::size_t>();
   std::vector<Dialect> dialects;
-  const auto add = [&](char separator) {
+  for (const char separator : offsets.empty() ? std::string_view(separators) : " ") {
     dialects.push_back({.separator = separator,
                         .has_quotes = options.has_quotes.value_or(true),
                         .escapes = options.escapes.value_or(Escapes::kNone),
                         .trims = options.trims,
+                        .offsets = offsets,
                         .comment = options.comment.value_or("")});
-  };
-  // The names show whether a rule is only a row of dashes, or underlines a title.
-  if (offsets.empty() || !WantedColumns(options).empty()) {
-    std::ranges::for_each(separators, add);
-  }
-  if (!offsets.empty()) {
-    add(' ');
-    dialects.back().offsets = offsets;
   }
   return dialects;
 }
@@ -273,7 +276,7 @@ Result<std::vector<HeaderCandidate>> FindCandidates(TextInput& input, const Inpu
   FIRN_TRY_ASSIGN(const std::vector<Dialect> dialects, DialectsToTry(input, options));
   std::vector<HeaderCandidate> candidates;
   std::optional<Error> malformed;
-  const bool searches_names = options.columns.empty() && !WantedColumns(options).empty();
+  const bool searches_names = options.columns.empty() && options.names_column();
   while (true) {
     for (const Dialect& dialect : dialects) {
       const std::size_t before = candidates.size();
@@ -291,7 +294,7 @@ Result<std::vector<HeaderCandidate>> FindCandidates(TextInput& input, const Inpu
   }
   // Unless a name confirms it, a first row that no separator splits is no better than its error.
   const bool is_unconfirmed =
-      malformed && (options.columns.size() > 1 || WantedColumns(options).empty()) &&
+      malformed && (options.columns.size() > 1 || !options.names_column()) &&
       std::ranges::all_of(candidates, [](const auto& row) { return row.header.names.size() == 1; });
   if (!candidates.empty() && !is_unconfirmed) {
     return candidates;
@@ -331,62 +334,12 @@ Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options
                  }) > 1) {
     return input.Locate(BadInput("several separators fit this row: choose one with --separator"));
   }
-  if (!first.header.dialect.offsets.empty() && !options.trims) {
-    return input.Locate(BadInput(kPaddedCells));
-  }
   return first;
 }
 
-// Whether `row` has text in a column, other than the index, that `header` does not name.
-bool ExceedsHeader(const HeaderCandidate& row, const TableHeader& header) {
-  const Names& named = header.written_names;
-  for (std::size_t i = 1; i < row.header.names.size(); ++i) {
-    if (!row.header.names[i].empty() && (i >= named.size() || named[i].empty())) {
-      return true;
-    }
-  }
-  return false;
-}
-
-// An unconfirmed `first` row with one name may be a title if the first row with several cells
-// exceeds it. It remains the header if that row can load with another separator, or be set aside.
-// Only a single line is skipped, because several may be a header and its data.
-Result<void> SkipTitle(TextInput& input, const InputOptions& options, HeaderCandidate& first) {
-  const bool is_bare = first.header.names.size() == 1;
-  const char own = first.header.dialect.separator;
-  Dialect dialect = first.header.dialect;
-  for (const char separator : own + std::string(is_bare && !options.separator ? ",;\t|" : "")) {
-    dialect.separator = separator;
-    std::vector<HeaderCandidate> rows;
-    static_cast<void>(AddCandidates(input, options, dialect, rows).has_value());
-    const auto below = std::ranges::find_if(rows, [](const auto& row) { return row.filled > 1; });
-    // A space after the separator suggests prose in a single column.
-    if (below == rows.end() || !ExceedsHeader(*below, first.header) ||
-        (is_bare && below->header.dialect.skips_spaces)) {
-      continue;
-    }
-    const bool has_rows = below + 1 != rows.end() && below[1].header.names.size() > 1;
-    if (separator != own && !has_rows) {
-      continue;
-    }
-    const std::string skip = "add --skip " + std::to_string(input.line() - 1 + below->lines_above);
-    const std::string doubt =
-        input.Where(input.line()) + Quoted(std::ranges::max(first.header.written_names)) +
-        " may be a title: " + skip + " if it is, or --header-rows 1 if it is the header";
-    if (separator != own || options.set_aside) {
-      return options.warn(doubt);
-    }
-    if (below != rows.begin() + 1 || !has_rows) {
-      return BadInput(doubt);
-    }
-    input.Consume(below->bytes_above, below->lines_above);
-    first = *below;
-    NameColumns(first.header, input.text().substr(first.bytes), options);
-    return options.warn(input.Where(input.line()) +
-                        "the text above this row looks like a title, and is not loaded: " + skip +
-                        " if it is one, or --header-rows 1 if it is the header");
-  }
-  return {};
+Error TwoColumnsCalled(const std::string& name) {
+  return BadInput("two columns are called " + Quoted(name) +
+                  ": rename one, or replace the header with --skip and --columns");
 }
 
 Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
@@ -399,8 +352,7 @@ Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
   for (const std::string& wanted : WantedColumns(options)) {
     const std::vector<std::size_t> columns = ColumnsNamed(names, wanted);
     if (columns.size() > 1) {
-      return BadInput("two columns are called " + Quoted(wanted) +
-                      ": rename one, or replace the header with --skip and --columns");
+      return TwoColumnsCalled(wanted);
     }
     header.key_columns.push_back(columns.front());
   }
@@ -421,56 +373,63 @@ Result<void> ReportRepeatedNames(const TextInput& input, const TableHeader& head
       continue;
     }
     if (!ColumnsNamed(wanted, written).empty() && ColumnsNamed(wanted, header.names[i]).empty()) {
-      FIRN_TRY(options.warn(input.Where(input.line()) + "two columns are called " +
-                            Quoted(written) + ", and that name selects the first: select " +
-                            Quoted(header.names[i]) +
-                            ", or replace the header with --skip and --columns"));
-    } else if (header.IsLoaded(i)) {
+      return input.Locate(TwoColumnsCalled(written));
+    }
+    if (header.IsLoaded(i)) {
       renamed.push_back(header.names[i]);
     }
   }
-  if (!renamed.empty()) {
-    options.note(input.Where(input.line()) + "columns that repeat a name are called " +
-                 ColumnNames(renamed));
-  }
-  return {};
+  return renamed.empty()
+             ? Result<void>()
+             : options.warn(
+                   input.Where(input.line()) + "columns that repeat a name are called " +
+                   ColumnNames(renamed) +
+                   ": to choose their names, replace the header with --skip and --columns");
 }
 
-// Nothing confirms a header that the load needs no name from, and it must not be a row of data.
-Result<void> CheckUnconfirmedHeader(const TextInput& input, const Names& names,
-                                    const InputOptions& options) {
-  const auto is_number = [](const std::string& name) {
-    const bool has_date = name.find_first_not_of("0123456789") == 4 && name[4] == '-';
-    return name.find_first_not_of(has_date ? "0123456789+-.,:/ TZ" : "0123456789+-.,:/ ") ==
-               std::string::npos &&
-           name.find_first_of("0123456789") != std::string::npos;
-  };
-  if (std::ranges::any_of(names, is_number)) {
-    return input.Locate(BadInput("the row " + ColumnNames(names) +
-                                 " may be data: name the columns with --columns, or add "
-                                 "--header-rows 1 if it is the header, or --skip " +
-                                 std::to_string(input.line()) + " if it is a title"));
+// Without a name to look for, nothing tells a header from a title or a row of data.
+Result<void> CheckUnnamedHeader(const TextInput& input, const TableHeader& header,
+                                const InputOptions& options) {
+  if (options.header_rows == 0) {
+    const std::string_view marker = CommentMarkerOf(input.text(), options);
+    return BadInput("the row " + ColumnNames(header.names) +
+                    " may be a header or data: add --header-rows 1 if it is the header, name the "
+                    "columns with --columns if it is data, or add --skip " +
+                    std::to_string(input.line()) + " if it is a title" +
+                    (marker.empty() ? "" : "; " + AdviceOnComments(marker)));
   }
-  const std::string comments = LooksLikeProseComment(input.text(), options)
-                                   ? "; " + AdviceOnComments(CommentMarkerOf(input.text(), options))
-                                   : "";
-  options.note(input.Where(input.line()) + "took this row as the header: " + ColumnNames(names) +
-               comments);
+  // A single column called "price, net" may hold decimal commas.
+  const bool is_tsv_without_tabs = options.format == FileFormat::kTsv && header.names.size() > 1 &&
+                                   header.dialect.separator != '\t';
+  if (!options.separator && (header.dialect.skips_spaces || is_tsv_without_tabs)) {
+    const std::string separator = Quoted({&header.dialect.separator, 1});
+    return BadInput(separator + " may separate columns or be part of one name: add --separator " +
+                    separator + ", or --separator tab if the table has one column");
+  }
   return {};
 }
 
 }  // namespace
 
+bool HasRowLabel(const TableRow& row, const TableHeader& header) {
+  const std::vector<Cell>& cells = row.cells();
+  const bool ends_with_separator = cells.back().text.empty() && !cells.back().is_quoted;
+  return (header.dialect.separator == ' ' || header.dialect.separator == '\t') &&
+         header.is_quoted && cells.front().is_quoted && cells.size() == header.names.size() + 1 &&
+         !ends_with_separator;
+}
+
 Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& options) {
   FIRN_TRY_ASSIGN(HeaderCandidate found, FindHeader(input, options));
+  const std::string skip = "add --skip " + std::to_string(input.line() - 1);
   // Rows like those of the table may be data, which must not be dropped on a guess.
   if (found.has_table || (found.has_title && found.filled == 1)) {
-    return input.Locate(
-        BadInput("this looks like the header, but other rows precede it: add --skip " +
-                 std::to_string(input.line() - 1) + " to ignore them"));
+    return input.Locate(BadInput("this looks like the header, but other rows precede it: " + skip +
+                                 " to ignore them"));
   }
   if (found.has_title) {
-    options.note(input.Where(input.line()) + "skipped the title above this header");
+    FIRN_TRY(options.warn(input.Where(input.line()) +
+                          "the title above this header is not data: " + skip + " to confirm that"));
   }
   if (!options.columns.empty()) {
     found.header.names = options.columns;
@@ -479,9 +438,10 @@ Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& option
   if (found.header.written_names.empty()) {
     NameColumns(found.header, input.text().substr(found.bytes), options);
   }
-  if (options.columns.empty() && options.header_rows == 0 && WantedColumns(options).empty()) {
-    FIRN_TRY(found.filled == 1 ? SkipTitle(input, options, found) : Result<void>());
-    FIRN_TRY(CheckUnconfirmedHeader(input, found.header.names, options));
+  if (options.columns.empty() && !options.names_column()) {
+    if (const Result<void> checked = CheckUnnamedHeader(input, found.header, options); !checked) {
+      return input.Locate(checked.error());
+    }
   }
   if (const Result<void> assigned = AssignColumns(found.header, options); !assigned) {
     return input.Locate(assigned.error());

@@ -2,7 +2,7 @@
 //
 // Finds the header of a CSV or TSV file, and with it the separator. The header is the first row
 // that names the columns which the load needs, so the rows below it never influence the choice.
-// If the load needs none, it is the first row that is no title.
+// If the load needs none, only --header-rows makes the first row a header.
 #pragma once
 
 #include <algorithm>
@@ -34,6 +34,9 @@ struct TableHeader {
   std::vector<std::size_t> key_columns{};
   std::optional<std::size_t> value_column{};
 };
+
+// Whether `row` begins with a label that `header` does not name, as R's write.table writes it.
+bool HasRowLabel(const TableRow& row, const TableHeader& header);
 
 // Consumes the row of names and what precedes it.
 Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& options);

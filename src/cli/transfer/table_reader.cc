@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "cli/transfer/comment_lines.h"
 #include "cli/transfer/dialect_check.h"
@@ -25,27 +26,32 @@ class TableReader {
         header_(std::move(header)),
         options_(options),
         sink_(sink),
-        check_(input, header_, options),
-        frame_(input, header_, options),
-        seams_(input, header_, options),
+        check_(header_, options),
+        frame_(header_, options),
+        seams_(header_, options),
         has_guards_(options.has_guards.value_or(options.is_dump())),
         header_rows_left_(std::max<std::uint64_t>(options.header_rows, 1) - 1) {
     for (const std::string& name : header_.names) {
       AppendJsonString(json_names_.emplace_back(), name);
       json_names_.back() += ':';
     }
-    const bool may_have_index = !options.is_dump() && options.columns.empty();
-    for (std::size_t i = may_have_index ? 1 : 0; i < header_.names.size(); ++i) {
-      if (header_.written_names[i].empty() && !options.value_field &&
-          std::ranges::count(header_.key_columns, i) == 0) {
-        unnamed_columns_.push_back(i);
+    const auto is_selected = [this](std::size_t column) {
+      return column == header_.value_column || std::ranges::count(header_.key_columns, column) > 0;
+    };
+    for (std::size_t i = header_.names.size(); i-- > 0;) {
+      if (header_.written_names[i].empty() && !is_selected(i) && (i > 0 || options.is_dump())) {
+        margin_columns_.push_back(i);
+      } else if (!options.is_dump()) {
+        break;
       }
     }
   }
 
   Result<void> Run(std::string_view skipped_line) {
     seams_.AddIgnoredLine(skipped_line);
-    FIRN_TRY(check_.ObserveHeader());
+    if (const Result<void> checked = check_.CheckHeader(); !checked) {
+      return BadInput(input_.Where(header_.line) + checked.error().context);
+    }
     while (true) {
       follows_mark_ = input_.SkipMarks() || follows_mark_;
       // The `copy` command of Windows ends the files that it joins with a Ctrl-Z.
@@ -67,19 +73,16 @@ class TableReader {
                       " is padded for a screen, so a line may be the rest of a wrapped cell: add "
                       "--key, or export it as CSV or JSON");
     }
-    return options_.is_dump() ? Result<void>() : WarnOfTotals();
+    return {};
   }
 
  private:
-  static constexpr std::size_t kLabelBytes = 15;
-
   std::string_view row_text() const { return input_.text().substr(0, row_.bytes()); }
   bool HasLineEnd() const { return row_text().ends_with('\n') || row_text().ends_with('\r'); }
   bool IsEmptyLine() const { return row_.cells().size() == 1 && text::Trim(row_text()).empty(); }
 
   Result<void> ReadRow() {
     if (row_.is_comment()) {
-      NoteCommentedRow();
       return {};
     }
     if (header_rows_left_ > 0) {
@@ -88,61 +91,57 @@ class TableReader {
       return {};
     }
     FIRN_TRY(CheckFollowsOpenCell());
-    const bool is_ragged = row_.cells().size() != header_.names.size();
-    FIRN_TRY_ASSIGN(const bool is_frame, IsFrame(is_ragged));
-    const bool is_short =
-        options_.pads_rows && row_.cells().size() < header_.names.size() && !frame_.is_padded();
-    // A numbered row needs no text to be a row.
-    const bool may_be_blank = options_.numbers_rows && (!is_ragged || is_short) && !IsEmptyLine();
-    if (is_frame || (IsBlank() && !may_be_blank)) {
+    FIRN_TRY(Located(RejectNul(row_text(), options_)));
+    FIRN_TRY_ASSIGN(const bool is_frame, IsFrame());
+    if (is_frame || IsBlank()) {
       return {};
     }
+    const bool is_short =
+        options_.pads_rows && row_.cells().size() < header_.names.size() && !frame_.is_padded();
     if (is_short) {
-      FIRN_TRY(PadRow());
-    } else if (is_ragged) {
+      row_.PadTo(header_.names.size());
+    } else if (row_.cells().size() != header_.names.size()) {
       return RejectRagged();
     }
     if (!IsValidUtf8(row_text())) {
-      return Reject(BadInput(seams_.ExplainEncoding(row_text())));
+      return Reject(BadInput(kNotUtf8));
     }
-    FIRN_TRY(RepeatsHeader() ? Result<void>() : seams_.Observe(row_, follows_mark_));
-    NoteLoadedComment(is_ragged);
-    FIRN_TRY(WarnOfRow(is_ragged));
-    FIRN_TRY(check_.Observe(row_));
+    if (RepeatsHeader()) {
+      return Reject(BadInput(
+          "the row repeats the names of the columns: remove it, or pass the files one by one "
+          "instead of joining them"));
+    }
+    FIRN_TRY(Located(CheckDoubts(is_short)));
     const Result<void> added = AddRecord();
     return added ? added : Reject(added.error());
   }
 
-  // The marker of comments may begin rows too.
-  void NoteCommentedRow() {
-    const auto separators = std::ranges::count(row_text(), header_.dialect.separator);
-    if (separators > 0 && std::cmp_equal(separators + 1, header_.names.size()) &&
-        !std::exchange(has_commented_row_, true)) {
-      options_.note(input_.Where(input_.line()) + "skipped " + Quoted(text::Trim(row_text())) +
-                    " as a comment, although it looks like a row");
+  Result<void> Located(const Result<void>& result) const {
+    return result ? Result<void>() : input_.Locate(result.error());
+  }
+
+  // A doubt concerns the way that all rows are read, so --bad-rows does not set such a row aside.
+  Result<void> CheckDoubts(bool is_short) {
+    FIRN_TRY(seams_.Check(row_, row_text(), follows_mark_));
+    if (const std::string_view marker = CommentMarkerOf(row_text(), options_); !marker.empty()) {
+      if (is_short || LooksLikeProseComment(row_text(), options_)) {
+        return BadInput("the row " + Quoted(text::Trim(row_text())) + " may be a comment: " +
+                        AdviceOnComment(marker) + "; if they are rows, add --comment ''");
+      }
+      markers_of_rows_.insert(marker);
     }
+    if ((is_short || options_.is_stream) && !HasLineEnd()) {
+      return BadInput(std::string("the last row has no line end, and may be truncated: if it is "
+                                  "complete, end the line, as 'awk 1' does") +
+                      (is_short ? "" : ", or load a file instead of a pipe"));
+    }
+    return check_.Check(row_, row_text());
   }
 
   // --comment would also skip a header such as "#id,name".
   std::string AdviceOnComment(std::string_view marker) const {
     return AdviceOnComments(marker) +
            (marker == header_.comment_marker ? " and replace the header with --columns" : "");
-  }
-
-  void NoteLoadedComment(bool is_ragged) {
-    const std::string_view marker = CommentMarkerOf(row_text(), options_);
-    if (marker.empty()) {
-      return;
-    }
-    if (!is_ragged) {
-      markers_of_rows_.insert(marker);
-    }
-    if ((is_ragged || LooksLikeProseComment(row_text(), options_)) &&
-        !std::exchange(has_loaded_comment_, true)) {
-      options_.note(input_.Where(input_.line()) + "the row " + Quoted(text::Trim(row_text())) +
-                    " counts as data: " + AdviceOnComment(marker) +
-                    "; if they are rows, add --comment ''");
-    }
   }
 
   // Adds --comment to the advice on a bad line. That flag skips every row with the marker, so it
@@ -159,54 +158,27 @@ class TableReader {
     return (may_be_row && !advice.empty() ? advice + "; or, " : "") + AdviceOnComment(marker);
   }
 
-  Result<void> WarnOfRow(bool is_ragged) {
-    const auto warn = [this](const std::string& doubt) {
-      return options_.warn(input_.Where(input_.line()) + doubt);
-    };
-    if (options_.numbers_rows && IsBlank() && !std::exchange(has_blank_row_, true)) {
-      FIRN_TRY(
-          warn("rows such as this have no text, but count as data: remove them if they are not"));
-    }
-    if (options_.is_stream && !is_ragged && !HasLineEnd()) {
-      FIRN_TRY(warn(
-          "the last row has no line end, and may be truncated: end the line if it is complete"));
-    }
-    for (const std::size_t column : unnamed_columns_) {
-      if (!RejectsUnnamed() && HasText(column) && !std::exchange(has_unnamed_cell_, true)) {
-        FIRN_TRY(warn(DescribeUnnamed(column) + "; otherwise it is called " +
-                      Quoted(header_.names[column])));
-      }
-    }
-    return {};
-  }
-
-  // Text in a column without a name may have been shifted there by a stray separator.
-  bool RejectsUnnamed() const { return options_.is_dump() || options_.set_aside; }
   bool HasText(std::size_t column) const { return !text::Trim(row_.cells()[column].text).empty(); }
 
-  Result<bool> IsFrame(bool is_ragged) {
-    return options_.is_dump() || IsEmptyLine() ? false : frame_.Observe(row_text(), is_ragged);
-  }
-
-  Result<void> PadRow() {
-    row_.PadTo(header_.names.size());
-    return HasLineEnd() ? Result<void>()
-                        : options_.warn(input_.Where(input_.line()) +
-                                        "the last row is short and has no line end, so the file "
-                                        "may be truncated: end the line if it is complete");
+  Result<bool> IsFrame() {
+    const Result<bool> is_frame =
+        options_.is_dump() || IsEmptyLine() ? false : frame_.Observe(row_text());
+    return is_frame ? is_frame : input_.Locate(is_frame.error());
   }
 
   Result<void> AddRecord() {
-    if (RepeatsHeader()) {
-      return BadInput(
-          "the row repeats the names of the columns: remove it, or pass the files one by one "
-          "instead of joining them");
+    // Text in the margin may have been shifted there by a stray separator.
+    for (const std::size_t column : margin_columns_) {
+      if (HasText(column)) {
+        return BadInput("column " + std::to_string(column + 1) + " has " +
+                        Quoted(row_.cells()[column].text) +
+                        " but no name: name it, or replace the header with --skip and --columns");
+      }
     }
     FIRN_TRY(BuildKey());
     FIRN_TRY_ASSIGN(const std::string_view value, BuildValue());
     FIRN_TRY(sink_.Add({.key = key_, .value = value, .origin = input_.origin()}));
-    last_label_.assign(text::Trim(row_.cells().front().text).substr(0, kLabelBytes));
-    last_line_ = input_.line();
+    has_records_ = true;
     return {};
   }
 
@@ -237,8 +209,8 @@ class TableReader {
     frame_.CountMalformedRow();
     open_cell_line_ = header_.dialect.has_quotes ? input_.line() : 0;
     const std::string_view line = input_.text().substr(0, input_.text().find_first_of("\r\n"));
-    std::string cause = seams_.ExplainMalformed(line);
-    if (cause.empty()) {
+    std::string cause = kInnerMark;
+    if (!line.contains(kByteOrderMark)) {
       cause = WithAdviceOnComment(line, error.context);
       cause.insert(0, cause.starts_with(error.context) ? "" : "the row is malformed: ");
     }
@@ -246,16 +218,16 @@ class TableReader {
   }
 
   // Only a row whose end is certain can be set aside. With several lines, a stray quote may have
-  // swallowed good rows.
+  // swallowed good rows. If escapes are the cause, the rows around it are misread too.
   Result<void> RejectMalformed(const Error& error, bool has_end) {
     const std::string_view text =
         row_.bytes() > 0 ? row_text() : input_.text().substr(0, input_.text().find('\n'));
-    if (options_.set_aside && has_end && (row_.lines() == 1 || !header_.dialect.has_quotes)) {
-      FIRN_TRY(check_.ObserveMalformed(text));
-      return Reject(error);
+    if (const std::string advice = AdviceOnEscapes(text, header_.dialect.separator, options_);
+        !advice.empty()) {
+      return input_.Locate(BadInput("the row is malformed, and " + advice));
     }
-    const std::string advice = AdviceOnEscapes(text, header_.dialect.separator, options_);
-    return input_.Locate(advice.empty() ? error : BadInput("the row is malformed, and " + advice));
+    const bool is_whole = has_end && (row_.lines() == 1 || !header_.dialect.has_quotes);
+    return is_whole ? Reject(error) : input_.Locate(error);
   }
 
   Result<void> RejectRagged() {
@@ -263,8 +235,9 @@ class TableReader {
     const std::size_t count = row_.cells().size();
     // A truncated file lacks more than this row, so setting the row aside would hide the loss.
     const bool has_end = count > header_.names.size() || HasLineEnd();
-    std::string cause =
-        IsValidUtf8(text) ? seams_.ExplainMalformed(text) : seams_.ExplainEncoding(text);
+    std::string cause = !IsValidUtf8(text)              ? kNotUtf8
+                        : text.contains(kByteOrderMark) ? kInnerMark
+                                                        : "";
     if (cause.empty()) {
       const std::string advice = WithAdviceOnComment(text, AdviceOnRagged());
       cause = "expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
@@ -277,12 +250,16 @@ class TableReader {
 
   // --pad-rows makes any short line load, so it is advised only if nothing else explains the line.
   std::string AdviceOnRagged() const {
-    const std::string_view text = row_text();
-    const bool is_first = last_line_ == 0;
+    if (!has_records_ && !options_.reads_r_table() && HasRowLabel(row_, header_)) {
+      return "if R's write.table has begun each row with a label, add --unescape-quotes";
+    }
     if (row_.cells().size() > header_.names.size()) {
+      const bool may_have_margin =
+          !has_records_ && !options_.is_dump() && !HasText(row_.cells().size() - 1);
       return std::string("quote cells that contain the separator") +
-             (is_first && options_.numbers_rows ? ", or add --skip for lines above the header"
-                                                : "");
+             (may_have_margin ? "; if a separator ends each row, replace the header with --skip "
+                                "and --columns, whose last name may be empty"
+                              : "");
     }
     if (options_.is_dump() || frame_.is_padded()) {
       return "";
@@ -291,32 +268,9 @@ class TableReader {
       return "a quoted cell spans lines: add --no-quotes if quotes are ordinary characters, or "
              "--quotes if they enclose cells";
     }
-    // Unless a name confirms the header, a comma in a title or a name may pass for the separator.
-    const bool is_guess = is_first && row_.cells().size() == 1 && !options_.separator &&
-                          options_.columns.empty() && !options_.has_row_keys() &&
-                          !options_.value_field && options_.header_rows == 0;
-    if (is_guess && text.find_first_of(",;\t|") != text.npos) {
-      return "add --skip " + std::to_string(header_.line) +
-             " if the line above is a title, or --header-rows 1 if it is the header";
-    }
-    if (is_guess && options_.format == FileFormat::kTsv && header_.dialect.separator != '\t') {
-      return "if the table has one column, add --separator tab";
-    }
     // A line without a separator may as well be a note or a footer.
     return std::string(row_.cells().size() == 1 ? "remove the line if it is not data; " : "") +
            "if rows omit their empty last cells, add --pad-rows";
-  }
-
-  // A row of totals cannot be told from data for certain, so it is loaded.
-  Result<void> WarnOfTotals() const {
-    const std::string label = text::LowerCase(last_label_);
-    if (label == "total" || label == "totals" || label == "total:" || label == "grand total" ||
-        label == "sum") {
-      return options_.warn(
-          input_.Where(last_line_) +
-          "this looks like a row of totals, but counts as data: remove it if it is one");
-    }
-    return {};
   }
 
   // In a dump, quotes mark an empty key.
@@ -366,7 +320,7 @@ class TableReader {
       return BadInput(
           "the key is empty: " + Quoted(header_.names[header_.key_columns.front()]) +
           " has no text" +
-          (last_line_ == 0 && !options_.is_dump() && options_.columns.empty()
+          (!has_records_ && !options_.is_dump() && options_.columns.empty()
                ? "; if the row belongs to the header, add --header-rows " +
                      std::to_string(std::max<std::uint64_t>(options_.header_rows, 1) + 1)
                : ""));
@@ -380,11 +334,6 @@ class TableReader {
       const Cell& cell = cells[*header_.value_column];
       return IsNull(cell) ? "null" : TextOf(cell);
     }
-    for (const std::size_t column : unnamed_columns_) {
-      if (RejectsUnnamed() && HasText(column)) {
-        return BadInput(DescribeUnnamed(column));
-      }
-    }
     object_ = "{";
     for (std::size_t i = 0; i < cells.size(); ++i) {
       // Leaves out a margin, or a separator that ends each line.
@@ -395,11 +344,6 @@ class TableReader {
     object_.resize(std::max<std::size_t>(object_.size(), 2));
     object_.back() = '}';
     return options_.is_dump() ? TextOf(cells[*header_.value_column]) : std::string_view(object_);
-  }
-
-  std::string DescribeUnnamed(std::size_t column) const {
-    return "column " + std::to_string(column + 1) + " has " + Quoted(row_.cells()[column].text) +
-           " but no name: name it, or replace the header with --skip and --columns";
   }
 
   void AppendField(const std::string& json_name, const Cell& cell) {
@@ -416,25 +360,21 @@ class TableReader {
   const TableHeader header_;
   const InputOptions& options_;
   RecordSink& sink_;
-  DialectCheck check_;
+  const DialectCheck check_;
   TableFrame frame_;
   SeamCheck seams_;
   const bool has_guards_;
   std::uint64_t header_rows_left_;
   std::vector<std::string> json_names_;
-  std::vector<std::size_t> unnamed_columns_;    // Except an index, and those of the key.
+  // The unnamed columns after the last one that has a name or is selected. In a dump, all unnamed.
+  std::vector<std::size_t> margin_columns_;
   std::set<std::string_view> markers_of_rows_;  // The comment markers that began full rows.
   TableRow row_;
   std::string key_;
   std::string object_;
-  std::string last_label_;
-  std::uint64_t last_line_ = 0;
   std::uint64_t open_cell_line_ = 0;  // Of the last row that was set aside for its quotes.
   bool follows_mark_ = false;         // No row has come since the last byte order mark.
-  bool has_commented_row_ = false;
-  bool has_loaded_comment_ = false;
-  bool has_blank_row_ = false;
-  bool has_unnamed_cell_ = false;
+  bool has_records_ = false;
 };
 
 }  // namespace

@@ -26,10 +26,7 @@ Result<TextInput> TextInput::Open(std::string name, ByteSource source, const std
     const bool is_content = text.error().code == ErrorCode::kInvalidArgument;
     return is_content ? BadInput(name + ": " + text.error().context) : text.error();
   }
-  TextInput input(std::move(name), std::move(text->source));
-  input.is_marked_ = text->is_marked;
-  input.foreign_marks_ = std::move(text->foreign_marks);
-  return input;
+  return TextInput(std::move(name), std::move(text->source));
 }
 
 Result<void> TextInput::ReadMore() {

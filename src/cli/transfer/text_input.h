@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "cli/transfer/byte_source.h"
 #include "cli/transfer/record.h"
@@ -48,10 +47,6 @@ class TextInput {
   // that were joined have one before each part.
   bool SkipMarks();
 
-  // Both are as in Utf8Source.
-  bool is_marked() const { return is_marked_; }
-  const std::vector<std::string>& foreign_marks() const { return foreign_marks_; }
-
   // "users.csv, line 7: "
   std::string Where(std::uint64_t line) const;
   // Puts the file and the current line before the cause of a kInvalidArgument.
@@ -60,8 +55,6 @@ class TextInput {
  private:
   std::string name_;
   ByteSource source_;
-  bool is_marked_ = false;
-  std::vector<std::string> foreign_marks_;
   std::string buffer_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
