@@ -111,9 +111,16 @@ func TestForgottenSnapshotIsNotRenewedForEver(t *testing.T) {
 
 func TestPrintedDatabaseHasNoSecret(t *testing.T) {
 	inBubble(t, func(t *fakeNetwork) {
-		db := t.open("firn://ann:secret@db1")
-		if text := fmt.Sprintf("%v %+v %#v %#v", db, *db, db, db.NewBatch()); strings.Contains(text, "secret") {
-			t.Fatal(text)
+		for _, url := range []string{"firn://ann:secret@db1", "firn://db1?token=secret"} {
+			db := t.open(url)
+			printed := []any{db, *db, db.Keyspace, *db.Keyspace, db.NewBatch(), *db.NewBatch(), ReadOnly()}
+			for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
+				for _, value := range printed {
+					if text := fmt.Sprintf(verb, value); strings.Contains(text, "secret") {
+						t.Error(verb, text)
+					}
+				}
+			}
 		}
 	})
 }

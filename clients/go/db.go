@@ -219,10 +219,10 @@ func (c *client) readKeyspaces(ctx context.Context, request *pb.KeyspaceRequest)
 	})
 }
 
-// String names the hosts and the keyspace, but no password or token.
-func (k *Keyspace) String() string {
+// String names the hosts and the keyspace, but no password or token, also for a copy of the struct.
+func (k Keyspace) String() string {
 	return "firn(" + strings.Join(k.client.url.hosts, ",") + "/" + k.Name() + ")"
 }
 
 // GoString is like String.
-func (k *Keyspace) GoString() string { return k.String() }
+func (k Keyspace) GoString() string { return k.String() }
