@@ -66,10 +66,12 @@ void DefineOperations(py::module_& module) {
                   [](py::handle key, py::handle value) {
                     return BatchWith([&](WriteBatch& to) { to.Put(TextOf(key), TextOf(value)); });
                   })
-      .def_static("add",
-                  [](py::handle key, std::int64_t number) {
-                    return BatchWith([&](WriteBatch& to) { to.Add(TextOf(key), number); });
-                  })
+      .def_static(
+          "add",
+          [](py::handle key, std::int64_t number) {
+            return BatchWith([&](WriteBatch& to) { to.Add(TextOf(key), number); });
+          },
+          py::arg("key"), py::arg("number").noconvert())
       .def_static(
           "append",
           [](py::handle key, py::handle bytes) {

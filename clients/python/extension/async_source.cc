@@ -52,9 +52,10 @@ class AsyncSnapshot final : public AsyncSource {
   CallId Open() const { return loop().Start(source<async::SnapshotSource>()->Open()); }
   std::uint64_t sequence() const { return source<async::SnapshotSource>()->sequence(); }
   void Close() { held().Release(); }
-  void Enter() { nesting().Enter(); }
+  void Enter() { nesting().Enter(this); }
   void Exit() {
-    if (!nesting().Exit()) {
+    nesting().Exit();
+    if (!nesting().has_block()) {
       Close();
     }
   }

@@ -66,14 +66,14 @@ class AsyncSource {
         dependents_(whole.dependents_),
         keyspace_(keyspace.keyspace_),
         source_(whole.source_),
-        nesting_(whole.nesting_.ForView()) {}
+        nesting_(whole.nesting_) {}
 
   template <typename Kind>
   std::shared_ptr<Kind> source() const {
     return std::static_pointer_cast<Kind>(*source_->Use());
   }
   Held<std::shared_ptr<async::Source>>& held() const { return *source_; }
-  BlockNesting& nesting() { return nesting_; }
+  BlockNesting& nesting() const { return *nesting_; }
 
  private:
   // See Reader::InitialFetchSize.
@@ -84,7 +84,7 @@ class AsyncSource {
   std::shared_ptr<Dependents> dependents_;
   HeldDatabase keyspace_;
   std::shared_ptr<Held<std::shared_ptr<async::Source>>> source_;
-  BlockNesting nesting_;
+  std::shared_ptr<BlockNesting> nesting_ = std::make_shared<BlockNesting>();
 };
 
 using AsyncSourceClass = py::class_<AsyncSource>;

@@ -33,10 +33,7 @@ class AsyncTransaction final : public AsyncSource {
                    bool is_lent)
       : AsyncSource(database, std::move(transaction), "transaction"), is_lent_(is_lent) {}
   AsyncTransaction(const AsyncTransaction& whole, const AsyncSource& keyspace)
-      : AsyncSource(whole, keyspace),
-        is_lent_(whole.is_lent_),
-        has_inner_failure_(whole.has_inner_failure_),
-        commit_(whole.commit_) {}
+      : AsyncSource(whole, keyspace), is_lent_(whole.is_lent_), commit_(whole.commit_) {}
 
   CallId Open() const { return loop().Start(source<TransactionSource>()->Open()); }
   void Write(WriteBatch& operations, const py::handle& expire_after) const {
@@ -67,19 +64,11 @@ class AsyncTransaction final : public AsyncSource {
       source<TransactionSource>()->Discard();
     }
     held().End();
+    nesting().set_has_lost_writes(false);
   }
-  void Enter() { nesting().Enter(); }
+  void Enter() { nesting().Enter(this); }
   // Returns whether the end of this block must commit.
-  bool Exit(bool has_raised) {
-    const bool is_inner = nesting().Exit();
-    if (has_raised) {
-      *has_inner_failure_ = *has_inner_failure_ || (is_inner && !has_ended());
-      Discard();
-    } else if (!is_inner && std::exchange(*has_inner_failure_, false)) {
-      Warn(kDiscardedByInnerBlock);
-    }
-    return !is_inner && !has_ended();
-  }
+  bool Exit(bool has_raised) { return nesting().ExitOrDiscard(*this, has_raised); }
   bool has_ended() const { return held().has_ended(); }
   bool has_begun_commit() const { return commit_->has_begun; }
   bool is_refused() const { return commit_->is_refused; }
@@ -88,7 +77,6 @@ class AsyncTransaction final : public AsyncSource {
   std::size_t InitialFetchSize() const override { return 1; }
 
   const bool is_lent_;
-  std::shared_ptr<bool> has_inner_failure_ = std::make_shared<bool>(false);
   std::shared_ptr<CommitProgress> commit_ = std::make_shared<CommitProgress>();
 };
 

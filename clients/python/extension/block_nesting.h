@@ -1,42 +1,114 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts the open `with` blocks of a batch, a transaction or a snapshot, and those of its views.
-// Each of these objects has its own BlockNesting. Requires the GIL.
+// Tracks the open `with` blocks of a batch, a transaction, a bulk load or a snapshot. Its views
+// share one BlockNesting. Only the outer block commits, and a commit never has a part of a block.
+//
+// Threads, tasks and greenlets can share the object, so blocks need not end in the reverse order of
+// their starts. Each block therefore notes its caller. Requires the GIL.
 #pragma once
 
-#include <memory>
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <optional>
+#include <vector>
+
+#include "failure.h"
+#include "gil.h"
 
 namespace firn::python {
 
 class BlockNesting {
  public:
-  BlockNesting ForView() const {
-    BlockNesting view = *this;
-    view.own_blocks_ = 0;
-    view.is_view_ = true;
-    return view;
+  enum class Position : std::uint8_t {
+    kOuter,
+    kInner,
+    kOverlapping,  // An outer block that ends before an inner one, or that inner block.
+  };
+
+  // `object` is the one whose block begins.
+  void Enter(const void* object) {
+    CallPython(PyContext_CopyCurrent);  // A thread has no context until it needs one.
+    is_interleaved_ = is_interleaved_ && has_inner_block();
+    NoteWrite();
+    blocks_.push_back({.object = object, .caller = Caller(), .is_outer = blocks_.empty()});
+  }
+  // Ends the caller's innermost block.
+  Position Exit() {
+    if (blocks_.empty()) {  // ExitStack.push enters nothing.
+      return Position::kOuter;
+    }
+    const auto own = std::find_if(blocks_.rbegin(), blocks_.rend(),
+                                  [](const Block& block) { return block.caller == Caller(); });
+    const auto ended = std::prev(own == blocks_.rend() ? blocks_.end() : own.base());
+    const bool is_outer = ended->is_outer;
+    const bool overlaps = is_outer ? blocks_.size() > 1 : !blocks_.front().is_outer;
+    blocks_.erase(ended);
+    if (overlaps) {
+      return Position::kOverlapping;
+    }
+    return is_outer ? Position::kOuter : Position::kInner;
+  }
+  // Like Exit, for an object that cannot undo a single block. Returns whether to commit.
+  template <typename Whole>
+  bool ExitOrDiscard(Whole& whole, bool has_raised) {
+    const Position position = Exit();
+    if ((has_raised || position == Position::kOverlapping) && !whole.has_ended()) {
+      whole.Discard();
+      has_lost_writes_ = position != Position::kOuter;
+    }
+    if (!has_raised && position != Position::kInner && has_lost_writes_) {
+      ThrowLostWrites();
+    }
+    return position == Position::kOuter && !whole.has_ended();
   }
 
-  void Enter() {
-    ++own_blocks_;
-    ++*all_blocks_;
-  }
-  // Returns whether the block was an inner one.
-  bool Exit() {
-    const bool was_inner = is_inner();
-    if (own_blocks_ > 0) {  // ExitStack.push enters nothing.
-      --own_blocks_;
-      --*all_blocks_;
+  void NoteWrite() {
+    if (has_inner_block() && blocks_.back().caller != Caller()) {
+      is_interleaved_ = true;
     }
-    return was_inner;
   }
-  // Whether this is a view whose block is within that of another object, which ends the whole.
-  bool is_inner() const { return is_view_ && own_blocks_ > 0 && *all_blocks_ > own_blocks_; }
+  // Whether several callers have been active during an inner block, whose writes are then unknown.
+  bool is_interleaved() const { return is_interleaved_; }
+  bool has_block() const { return !blocks_.empty(); }
+  bool has_inner_block() const { return has_block() && !blocks_.back().is_outer; }
+  // Returns how many blocks are open around the innermost inner block of `object`, if it has one.
+  std::optional<std::size_t> InnerDepthOf(const void* object) const {
+    for (std::size_t depth = blocks_.size(); depth-- > 0;) {
+      if (blocks_[depth].object == object && !blocks_[depth].is_outer) {
+        return depth;
+      }
+    }
+    return std::nullopt;
+  }
+
+  // Whether writes were discarded that the program still takes for a part of the commit.
+  bool has_lost_writes() const { return has_lost_writes_; }
+  void set_has_lost_writes(bool has_lost_writes) { has_lost_writes_ = has_lost_writes; }
+  // Throws a Python exception, which `transact` treats like one of its function.
+  [[noreturn]] static void ThrowLostWrites() {
+    Failure({ErrorCode::kClosed,
+             "nothing was written, because an inner block has raised an exception or has outlasted "
+             "the outer block: catch the exception inside the inner block, or outside the outer "
+             "one, and wait for all tasks before the outer block ends"})
+        .Restore();
+    throw py::error_already_set();
+  }
 
  private:
-  std::shared_ptr<int> all_blocks_ = std::make_shared<int>(0);
-  int own_blocks_ = 0;
-  bool is_view_ = false;
+  struct Block {
+    const void* object;
+    const void* caller;
+    bool is_outer;
+  };
+
+  // Each thread, task and greenlet has its own context of context variables.
+  static const void* Caller() { return PyThreadState_Get()->context; }
+
+  std::vector<Block> blocks_;
+  bool is_interleaved_ = false;
+  bool has_lost_writes_ = false;
 };
 
 }  // namespace firn::python

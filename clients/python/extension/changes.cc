@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Atomic writes (firn.Batch, firn.Transaction, firn.BulkLoad).
-#include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -79,18 +79,20 @@ class Batch {
       : state_(std::make_shared<State>(State{.writer = database.held()})),
         keyspace_(database.held()) {}
   Batch(const Batch& other, const Database& keyspace)
-      : state_(other.state_), keyspace_(keyspace.held()), nesting_(other.nesting_.ForView()) {}
+      : state_(other.state_), keyspace_(keyspace.held()), is_view_(true) {}
 
   // Calls `write` on the batch, targeting this object's keyspace.
   template <typename Write>
   void Add(const Write& write) {
     const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
-    DropFailed();
-    if (state_->batch.empty() || state_->target.lock() != keyspace_) {
-      state_->batch.For(**keyspace);
+    CheckNoFailedCommit();
+    state_->nesting.NoteWrite();
+    WriteBatch& batch = state_->pending.back();
+    if (batch.empty() || state_->target.lock() != keyspace_) {
+      batch.For(**keyspace);
       state_->target = keyspace_;
     }
-    write(state_->batch);
+    write(batch);
   }
   void Commit(const WriteOptions& options = {}) {
     const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
@@ -107,26 +109,30 @@ class Batch {
   }
   // Other threads and tasks may use the state during the write.
   WriteBatch TakeForCommit() {
-    if (std::exchange(state_->has_lost_writes, false)) {
-      Warn(kDiscardedByInnerBlock);
+    if (state_->nesting.has_lost_writes()) {
+      BlockNesting::ThrowLostWrites();
     }
     WriteBatch batch;
     MoveOperations(state_->failed, batch);
-    for (WriteBatch& completed : state_->completed) {
-      MoveOperations(completed, batch);
+    for (WriteBatch& pending : state_->pending) {
+      MoveOperations(pending, batch);
     }
-    MoveOperations(state_->batch, batch);
     return batch;
   }
   void KeepFailed(WriteBatch& batch) { MoveOperations(batch, state_->failed); }
   void Discard() {
+    BlockNesting& nesting = state_->nesting;
     std::exchange(state_->failed, {});
-    DiscardPending(nesting_.is_inner());
+    if (const auto depth = is_view_ ? nesting.InnerDepthOf(this) : std::nullopt) {
+      UndoFrom(*depth + 1);
+    } else {
+      DiscardPendingFrom(0);
+      nesting.set_has_lost_writes(nesting.has_lost_writes() && nesting.has_inner_block());
+    }
   }
   void Enter() {
-    state_->completed.emplace_back();
-    nesting_.Enter();
-    follows_writes_ = !state_->batch.empty();
+    state_->nesting.Enter(this);
+    state_->pending.emplace_back();
   }
   void Exit(bool has_raised) {
     if (Leave(has_raised)) {
@@ -136,27 +142,36 @@ class Batch {
   // Ends a block, and returns whether to commit. An exception keeps the writes of a failed commit,
   // which its handler may retry.
   bool Leave(bool has_raised) {
-    const bool is_inner = nesting_.Exit();
-    if (has_raised) {
-      state_->has_lost_writes = state_->has_lost_writes || follows_writes_;
-      DiscardPending(is_inner);
+    BlockNesting& nesting = state_->nesting;
+    std::vector<WriteBatch>& pending = state_->pending;
+    const BlockNesting::Position position = nesting.Exit();
+    const bool is_inner = position == BlockNesting::Position::kInner;
+    if (is_inner && has_raised) {
+      UndoFrom(pending.size() - 1);
     }
-    std::vector<WriteBatch>& completed = state_->completed;
-    MoveOperations(state_->batch, completed.back());
-    if (completed.size() > 1) {  // ExitStack.push enters nothing.
-      MoveOperations(completed.back(), completed[completed.size() - 2]);
-      completed.pop_back();
+    if (pending.size() > 1) {  // ExitStack.push enters nothing.
+      MoveOperations(pending.back(), pending[pending.size() - 2]);
+      pending.pop_back();
+      state_->target.reset();
     }
-    if (has_raised || is_inner) {
+    if (is_inner) {
       return false;
     }
-    DropFailed();
+    if (has_raised || nesting.has_lost_writes() || position != BlockNesting::Position::kOuter) {
+      DiscardPendingFrom(0);
+      nesting.set_has_lost_writes(nesting.has_block());
+      if (!has_raised) {
+        BlockNesting::ThrowLostWrites();
+      }
+      return false;
+    }
+    CheckNoFailedCommit();
     return true;
   }
   std::size_t size() const {
-    std::size_t count = state_->failed.count() + state_->batch.count();
-    for (const WriteBatch& completed : state_->completed) {
-      count += completed.count();
+    std::size_t count = state_->failed.count();
+    for (const WriteBatch& pending : state_->pending) {
+      count += pending.count();
     }
     return count;
   }
@@ -164,40 +179,37 @@ class Batch {
  private:
   struct State {
     HeldDatabase writer;
+    BlockNesting nesting{};
     WriteBatch failed{};  // The operations of a commit that raised.
-    // For the batch and then each open block, those up to the end of the last block within it.
-    std::vector<WriteBatch> completed = std::vector<WriteBatch>(1);
-    WriteBatch batch{};                          // Those since.
+    // The operations from before the outer block, and then those of each open block.
+    std::vector<WriteBatch> pending = std::vector<WriteBatch>(1);
     std::weak_ptr<Held<OpenDatabase>> target{};  // Keyspace of the last operation.
-    bool has_lost_writes = false;                // See kDiscardedByInnerBlock.
   };
 
-  // A loop of inner blocks can skip one, and keep the others.
-  void DiscardPending(bool is_inner) {
-    std::exchange(state_->batch, {});
-    if (is_inner) {
-      std::exchange(state_->completed.back(), {});
-    } else {
-      state_->completed = std::vector<WriteBatch>(state_->completed.size());
-      state_->has_lost_writes = false;
+  void DiscardPendingFrom(std::size_t first) {
+    const std::size_t count = state_->pending.size();
+    state_->pending.resize(first);
+    state_->pending.resize(count);
+  }
+  // Undoes an inner block, so that a loop of such blocks can skip one and keep the others.
+  void UndoFrom(std::size_t first) {
+    DiscardPendingFrom(first);
+    if (state_->nesting.is_interleaved()) {
+      state_->nesting.set_has_lost_writes(true);
     }
   }
-
-  // Only commit() retries. A program that goes on otherwise may add the same operations again, or
-  // skip an invalid one.
-  void DropFailed() {
+  // A program that goes on may add the same operations again, or may count on the earlier ones.
+  void CheckNoFailedCommit() const {
     if (!state_->failed.empty()) {
-      Warn(
-          "the batch drops the writes of its failed commit: first call commit() again to write "
-          "them, or discard() to drop them without this warning");
-      std::exchange(state_->failed, {});
+      throw Failure({ErrorCode::kInvalidArgument,
+                     "the batch still has the writes of its failed commit: first call commit() "
+                     "again to write them, or discard() to drop them"});
     }
   }
 
   std::shared_ptr<State> state_;
   HeldDatabase keyspace_;
-  BlockNesting nesting_;
-  bool follows_writes_ = false;  // This object's block began after other writes.
+  bool is_view_ = false;
 };
 
 struct TransactionSlot {
@@ -224,8 +236,7 @@ class HeldTransaction final : public Reader {
       : Reader(other),
         state_(other.state_),
         keyspace_(keyspace.held()),
-        nesting_(other.nesting_.ForView()),
-        has_inner_failure_(other.has_inner_failure_),
+        nesting_(other.nesting_),
         is_used_(other.is_used_) {}
 
   // Calls `work` on the transaction, targeting this object's keyspace.
@@ -282,24 +293,18 @@ class HeldTransaction final : public Reader {
     return state;
   }
   std::shared_ptr<SharedTransaction> Use() const { return state_->Use(); }
-  void Enter() { nesting_.Enter(); }
+  void Enter() { nesting_->Enter(this); }
   void Exit(bool has_raised) {
-    const bool is_inner = nesting_.Exit();
-    if (has_raised) {
-      *has_inner_failure_ = *has_inner_failure_ || (is_inner && !has_ended());
-      Discard();
-    } else if (!is_inner && NeedsCommit()) {
+    if (Leave(has_raised)) {
       Commit();
     }
   }
-  // For the end of the outer block or the body, which the program may take for a commit.
-  bool NeedsCommit() {
-    if (std::exchange(*has_inner_failure_, false)) {
-      Warn(kDiscardedByInnerBlock);
-    }
-    return !has_ended();
+  // Ends a block, and returns whether to commit.
+  bool Leave(bool has_raised) { return nesting_->ExitOrDiscard(*this, has_raised); }
+  void Discard() {
+    state_->End();
+    nesting_->set_has_lost_writes(false);
   }
-  void Discard() { state_->End(); }
   bool has_ended() const { return state_->has_ended(); }
   bool is_used() const { return *is_used_; }
   bool has_views() const { return state_.use_count() > 1; }
@@ -311,8 +316,7 @@ class HeldTransaction final : public Reader {
 
   std::shared_ptr<Held<SharedTransaction>> state_;
   HeldDatabase keyspace_;
-  BlockNesting nesting_;
-  std::shared_ptr<bool> has_inner_failure_ = std::make_shared<bool>(false);
+  std::shared_ptr<BlockNesting> nesting_ = std::make_shared<BlockNesting>();
   std::shared_ptr<bool> is_used_ = std::make_shared<bool>(false);  // For a read or a write.
 };
 
@@ -335,17 +339,8 @@ bool IsDeferredWork(const py::object& result) {
   return PyAsyncGen_CheckExact(object) != 0 || (methods != nullptr && methods->am_await != nullptr);
 }
 
-// Whether the work has a transaction as an argument or an attribute.
-bool TakesTransaction(const py::object& work) {
-  const py::object referents = Call(py::module_::import("gc").attr("get_referents"), work);
-  return std::any_of(referents.begin(), referents.end(),
-                     [](py::handle each) { return py::isinstance<HeldTransaction>(each); });
-}
-
 // Checks that the body has left no work that could still use the transaction, which only the caller
 // may otherwise refer to. A body may return other work, such as a message to send after the commit.
-//
-// If the body has used the transaction and has not passed it on, the program may want the commit.
 // A lazy iterator, such as a generator expression or a map, raises what its first step would raise.
 void CheckBodyHasRun(const py::object& result, const py::object& transaction) {
   const auto& held = transaction.cast<const HeldTransaction&>();
@@ -358,11 +353,6 @@ void CheckBodyHasRun(const py::object& result, const py::object& transaction) {
   Call(py::module_::import("gc").attr("collect"));  // Garbage in a cycle may hold the reference.
   if (!is_referenced()) {
     return;
-  }
-  if (held.is_used() && !TakesTransaction(result)) {
-    return Warn(
-        "the function of transact has returned work that is not part of the transaction: do it "
-        "before the function returns");
   }
   if (PyCoro_CheckExact(result.ptr()) != 0) {
     Call(result.attr("close"));  // Python would also warn that it was never awaited.
@@ -404,7 +394,7 @@ BodyOutcome RunBody(const Database& database, const py::function& body, Transact
     if (!lent.has_ended()) {
       CheckBodyHasRun(outcome.result, object);
     }
-    outcome.needs_commit = lent.NeedsCommit();
+    outcome.needs_commit = lent.Leave(/*has_raised=*/false);
   } catch (const py::error_already_set& exception) {
     if (!exception.matches(PyExc_Exception)) {
       throw;  // An interrupt or an exit must not wait for a validation.
@@ -492,18 +482,21 @@ class HeldBulkLoad {
     load_->End();
     state->Do([](BulkLoad& load) { return load.Finish(); });
   }
-  void Discard() { load_->End(); }
-  static void Enter() {}  // A load has no views.
+  void Discard() {
+    load_->End();
+    nesting_.set_has_lost_writes(false);
+  }
+  bool has_ended() const { return load_->has_ended(); }
+  void Enter() { nesting_.Enter(this); }
   void Exit(bool has_raised) {
-    if (has_raised) {
-      Discard();
-    } else if (!load_->has_ended()) {
+    if (nesting_.ExitOrDiscard(*this, has_raised)) {
       Commit();
     }
   }
 
  private:
   std::shared_ptr<Held<Synchronized<BulkLoad>>> load_;
+  BlockNesting nesting_;
 };
 
 // Defines a context manager that commits unless the block raises.
@@ -535,7 +528,8 @@ void DefineBufferedWrite(Class& type, const char* name, const char* operand_name
           self.Add(write_to);
         }
       },
-      py::arg("key"), py::arg(operand_name), py::kw_only(), py::arg("expire_after") = py::none());
+      py::arg("key"), py::arg(operand_name).noconvert(), py::kw_only(),
+      py::arg("expire_after") = py::none());
 }
 
 template <typename Class>

@@ -213,6 +213,7 @@ void DefineReport(DatabaseClass& type, const char* name, Report (firn::Database:
   });
 }
 
+// A conversion of the operand would cut off the fraction of a Decimal.
 template <typename Operand, typename Write>
 void DefineExpiringWrite(DatabaseClass& type, const char* name, Write write,
                          const char* operand_name) {
@@ -223,8 +224,8 @@ void DefineExpiringWrite(DatabaseClass& type, const char* name, Write write,
         const WriteOptions options = WriteOptionsOf(durability, expire_after);
         self.Do([&](firn::Database& database) { return (database.*write)(key, operand, options); });
       },
-      py::arg("key"), py::arg(operand_name), py::kw_only(), py::arg("durability") = py::none(),
-      py::arg("expire_after") = py::none());
+      py::arg("key"), py::arg(operand_name).noconvert(), py::kw_only(),
+      py::arg("durability") = py::none(), py::arg("expire_after") = py::none());
 }
 
 void DefineWrites(DatabaseClass& type) {
@@ -397,13 +398,7 @@ WriteBatch BatchOfUpdate(const Database& self, const py::args& arguments, const 
     put_all(arguments[0]);
   }
   for (const auto& [name, value] : named) {
-    // Accept the former keyword `entries`. This is unambiguous: values are never mappings or lists.
-    if (name.cast<std::string>() == "entries" && !py::isinstance<py::str>(value) &&
-        PyObject_CheckBuffer(value.ptr()) == 0) {
-      put_all(value);
-    } else {
-      put(name, value);
-    }
+    put(name, value);
   }
   return batch;
 }

@@ -62,12 +62,14 @@ PYBIND11_MODULE(_engine, module) {
   firn::python::DefineAsyncDatabase(module, source);
   firn::python::DefineChangeStreams(module, database, source);
   firn::python::DisablePickling(module);
-  for (const char* const name : {"open", "open_reader", "destroy", "restore", "list_archive",
-                                 "verify_archive", "rotate_archive_key", "open_archive_reader"}) {
+  for (const char* const name :
+       {"open", "open_reader", "destroy", "restore", "list_archive", "verify_archive",
+        "rotate_archive_key", "open_archive_reader", "restore_archive", "open_archive_at"}) {
     firn::python::HideWrongArguments(module, name);
   }
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).
-  for (const char* const used : {"datetime", "firn.change", "firn.errors", "firn.views", "gc"}) {
+  for (const char* const used :
+       {"datetime", "firn.buffers", "firn.change", "firn.errors", "firn.views", "gc"}) {
     pybind11::module_::import(used);
   }
   const auto kinds = pybind11::module_::import("collections.abc");

@@ -106,7 +106,17 @@ std::chrono::milliseconds DurationOf(const py::handle& seconds) {
 }
 
 ExpireAfter ExpireAfterOf(const py::handle& seconds_or_none) {
-  return seconds_or_none.is_none() ? std::nullopt : std::optional(CastDuration(seconds_or_none));
+  if (seconds_or_none.is_none()) {
+    return std::nullopt;
+  }
+  // 0 and -1 mean "never" in some stores, and "now" in others.
+  const std::chrono::milliseconds lifetime = CastDuration(seconds_or_none);
+  if (lifetime.count() <= 0) {
+    throw Failure({ErrorCode::kInvalidArgument,
+                   "expire_after must be above 0: pass None for no lifetime of the write's own, or "
+                   "delete the key"});
+  }
+  return lifetime;
 }
 
 OpenOptions OpenOptionsOf(const py::kwargs& arguments, std::initializer_list<OptionScope> scopes) {

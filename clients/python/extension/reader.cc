@@ -159,7 +159,7 @@ class HeldSnapshot final : public Reader {
       : Reader(other),
         snapshot_(other.snapshot_),
         database_(keyspace.held()),
-        nesting_(other.nesting_.ForView()) {}
+        nesting_(other.nesting_) {}
 
   py::object Get(std::string_view key) const override {
     const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
@@ -192,9 +192,10 @@ class HeldSnapshot final : public Reader {
   }
   std::uint64_t sequence() const { return snapshot_->UseToDerive()->sequence(); }
   void Close() { snapshot_->Release(); }
-  void Enter() { nesting_.Enter(); }
+  void Enter() { nesting_->Enter(this); }
   void Exit() {
-    if (!nesting_.Exit()) {
+    nesting_->Exit();
+    if (!nesting_->has_block()) {
       Close();
     }
   }
@@ -202,7 +203,7 @@ class HeldSnapshot final : public Reader {
  private:
   std::shared_ptr<Held<Snapshot>> snapshot_;
   HeldDatabase database_;
-  BlockNesting nesting_;
+  std::shared_ptr<BlockNesting> nesting_ = std::make_shared<BlockNesting>();
 };
 
 py::list MultiGet(const Reader& reader, const py::object& keys) {

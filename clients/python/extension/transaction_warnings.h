@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The warnings that the atomic writes of firn.open and of firn.aio.open share.
+// The warning that the transactions of firn.open and of firn.aio.open share.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,6 @@
 #include "gil.h"
 
 namespace firn::python {
-
-inline constexpr const char* kDiscardedByInnerBlock =
-    "an exception in the block of a keyspace's view has also discarded any writes before it: "
-    "catch it inside the view's block to keep them, or outside the outer block to write nothing";
 
 // The engine reports an event at the same point, which few Python programs would see.
 inline void WarnIfStarving(std::uint64_t conflicts) {

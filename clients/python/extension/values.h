@@ -14,8 +14,8 @@
 
 namespace firn::python {
 
-// A key or value: bytes, a str as UTF-8, or a copy of any other buffer. It keeps the underlying
-// object alive, because sequences and generators may create their items on the fly.
+// A key or value: bytes, a str as UTF-8, or a copy of a buffer (see CopyBuffer). It keeps the
+// underlying object alive, because sequences and generators may create their items on the fly.
 struct Text {
   std::string_view view{};
   py::object owner{};
@@ -34,6 +34,28 @@ inline py::object BytesOrNone(std::optional<std::string_view> text) {
   return text ? py::object(BytesOf(*text)) : py::none();
 }
 
+inline bool IsViewOfBytes(PyObject* object) {
+  Py_buffer view{};
+  if (PyMemoryView_Check(object) == 0) {
+    return false;
+  }
+  if (PyObject_GetBuffer(object, &view, PyBUF_FULL_RO) != 0) {
+    throw py::error_already_set();
+  }
+  const bool has_bytes = view.ndim > 0 && std::string_view(view.format) == "B";
+  PyBuffer_Release(&view);
+  return has_bytes;
+}
+
+// Returns a bytes object. firn/buffers.py decides on all but the usual buffers, and may refuse
+// them.
+inline py::object CopyBuffer(const py::handle& buffer) {
+  if (PyByteArray_CheckExact(buffer.ptr()) != 0 || IsViewOfBytes(buffer.ptr())) {
+    return CallPython(PyBytes_FromObject, buffer.ptr());
+  }
+  return Call(py::module_::import("firn.buffers").attr("bytes_of_buffer"), buffer);
+}
+
 // A keyspace's name or a path. As in os.fsdecode, bytes that are not UTF-8 become surrogates.
 inline py::object NameOf(std::string_view bytes) {
   return CallPython(PyUnicode_DecodeUTF8, bytes.data(), static_cast<Py_ssize_t>(bytes.size()),
@@ -50,7 +72,7 @@ inline std::string BytesOfName(const py::object& name) {
     throw py::type_error("a keyspace's name must be a str, not " +
                          py::repr(name).cast<std::string>());
   }
-  return CallPython(PyBytes_FromObject, name.ptr()).cast<std::string>();
+  return CopyBuffer(name).cast<std::string>();
 }
 
 using Expiry = std::optional<std::chrono::system_clock::time_point>;
@@ -118,7 +140,7 @@ struct type_caster<firn::python::Text> {
     if (PyBytes_Check(source.ptr()) != 0) {
       value.owner = reinterpret_borrow<object>(source);
     } else if (PyObject_CheckBuffer(source.ptr()) != 0) {
-      value.owner = firn::python::CallPython(PyBytes_FromObject, source.ptr());
+      value.owner = firn::python::CopyBuffer(source);
     } else {
       return false;
     }

@@ -16,8 +16,8 @@
 The engine and the client are imported on first use, so using one does not require the other's
 dependencies. The docstrings of the engine's classes are in `_engine.pyi`, beside this file.
 
-Firn issues a `RuntimeWarning` for calls that look like mistakes. Run Python with `-W error` to make
-those calls fail instead.
+A call that cannot give the right result raises. Firn issues a `RuntimeWarning` only for a call whose
+result is right. Run Python with `-W error` to stop at those too.
 
 The package is fully typed, including the cluster's response messages. To check their repeated
 fields, install `types-protobuf`.

@@ -2,8 +2,10 @@
 # These docstrings are the only copy, which editors and the manual show. The extension has none.
 """A database in a directory or on a cluster.
 
-Keys and values are `bytes`, or `str` as UTF-8, and come back as `bytes`. A duration is a number of
-seconds or a `datetime.timedelta`. Errors are subclasses of `firn.DatabaseError`.
+Keys and values are `bytes`, or `str` as UTF-8, and come back as `bytes`. An array of numbers, such
+as a NumPy vector, is stored as its `tobytes()`. A single number, and an array of objects or of
+text, raise `TypeError`. A duration is a number of seconds or a `datetime.timedelta`. Errors are
+subclasses of `firn.DatabaseError`.
 """
 import contextvars
 import datetime
@@ -172,7 +174,7 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         """Stores `value` under `key`.
 
         With `durability="disk"`, the call returns once the write would survive a power loss. With
-        `expire_after`, the key expires after that many seconds.
+        `expire_after`, the key expires after that many seconds, which must be above 0.
         """
     def delete(self, key: _Text, *, durability: _Durability | None = None) -> None:
         """Deletes `key`. Deleting a missing key is not an error."""
@@ -215,8 +217,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
 
         The transaction ends with the call, so return values rather than a generator that reads them
         later. `transact` raises `TypeError` and writes nothing if `body` is defined with `async` or
-        `yield`. The same happens if `body` passes the transaction to such a function and returns
-        its result.
+        `yield`. The same happens if `body` returns the result of such a function while anything
+        still refers to the transaction.
 
         With gevent, `body` may yield to other greenlets, but avoid that. `transact` cannot make the
         other greenlets of its thread wait, so it retries until none of them changes what `body` has
@@ -262,8 +264,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         is created.
 
         `compression` overrides the database's option for this keyspace. `expire_after` is the
-        default lifetime of the keys that are written later. Both options are stored with the
-        keyspace.
+        default lifetime of the keys that are written later, or 0 for none. Both options are stored
+        with the keyspace.
         """
     def keyspaces(self) -> list[str]:
         """Returns the names of all keyspaces.
@@ -370,7 +372,7 @@ class Snapshot(Reader):
 
 class Batch:
     """Writes that are applied atomically when the batch's `with` block ends. If the block raises,
-    nothing is written."""
+    nothing is written. Of nested blocks, only the outer one commits."""
     def __setitem__(self, key: _Text, value: _Text) -> None: ...
     def __delitem__(self, key: _Text) -> None: ...
     def __len__(self) -> int: ...
@@ -397,16 +399,16 @@ class Batch:
         You can write `with batch.keyspace(users) as view:`. Inside another block of the same batch,
         only the outer block commits. On its own, the view's block commits the whole batch.
 
-        An exception in an inner block discards the batch's writes since the end of the previous
-        inner block. If you catch the exception and the outer block ends normally, a
-        `RuntimeWarning` reports any earlier writes that were lost.
+        An exception in an inner block, or the view's `discard`, undoes only the writes of that
+        block. If another thread or task has used the batch during that block, the end of the outer
+        block raises `firn.Closed` and writes nothing.
         """
     def commit(self, *, durability: _Durability | None = None) -> None:
         """Applies the writes atomically, and empties the batch.
 
         If `commit` raises, call it again to retry, or call `discard`. Both also work after the
-        batch's block has ended. If you instead add to the batch, or end its block normally, the
-        batch drops the failed writes with a `RuntimeWarning`.
+        batch's block has ended. Until then, adding to the batch or ending its block normally raises
+        `firn.InvalidArgument`.
         """
     def discard(self) -> None:
         """Empties the batch without writing anything."""
@@ -490,8 +492,7 @@ class Transaction(Reader):
         view's block commits the whole transaction.
 
         An exception in an inner block discards the whole transaction. If you catch the exception
-        and the outer block ends normally, a `RuntimeWarning` reports any earlier writes that were
-        lost.
+        and do not call `discard`, the end of the outer block, or `transact`, raises `firn.Closed`.
         """
     def commit(self, *, durability: _Durability | None = None) -> None:
         """Applies the writes atomically. It raises `firn.Conflict`, and writes nothing, if another

@@ -16,14 +16,13 @@ import dataclasses
 import functools
 import time
 import typing
-import warnings
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable
 from random import random as fraction
 
 import grpc
 from google.protobuf.message import Message
 
-from firn import failures, fence, login, waits
+from firn import failures, fence, login
 from firn.diagnosis import AttemptFailed, Diagnosis, Remedy, diagnose
 from firn.endpoints import ELECTION_TIME, Endpoints
 from firn.fence import Verdict, WriteId
@@ -50,7 +49,6 @@ VERDICTS_MAX = SESSIONS_MAX * WINDOW
 SETTLING_TIME_AT_CLOSE = 1.0
 # A node checks passwords slowly on purpose, so a login may need longer than the calls that want it.
 LOGIN_TIME_MIN = 10.0
-ATTEMPTS_AT_ONCE_MAX = waits.ATTEMPTS_AT_ONCE_MAX  # Released programs import it from here.
 
 _LOGIN_TIMED_OUT = "timed out waiting for a response"
 type _Write = (kv_pb2.PutRequest | kv_pb2.DeleteRequest | kv_pb2.DeleteRangeRequest
@@ -135,7 +133,7 @@ class SessionPool:
 class Progress:
     """The retry state of one call."""
     method: Method
-    request: Message
+    request: Message = dataclasses.field(repr=False)  # A login's has the password.
     endpoint: str  # Empty means the leader.
     started: float
     deadline: float
@@ -175,10 +173,6 @@ class Progress:
 
     def has_stale_token(self, failed: AttemptFailed) -> bool:
         return self.token is not None and failed.code is grpc.StatusCode.UNAUTHENTICATED
-
-
-class _NoFence(failures.FirnError):
-    """The endpoint cannot settle writes. Every release of Firn can, so it is probably a proxy."""
 
 
 def _naming(write: WriteId, kind: _Unknown, problem: str) -> failures.FirnError:
@@ -293,11 +287,7 @@ class Caller:
         """Settles the writes that are unsettled now. One call sends the fences while the others
         wait, but a pinned call uses only its own node, and waits for no call to another."""
         async def settle(write: WriteId) -> None:
-            try:
-                await self._settle(write, endpoint, self._time_until(deadline))
-            except _NoFence as failure:  # Waiting would stop this client for ever.
-                self.waits.notify(lambda: self._unsettled.discard(write))
-                warnings.warn(f"write ID {write} may still be applied: {failure}", RuntimeWarning)
+            await self._settle(write, endpoint, self._time_until(deadline))
 
         async def settle_rest() -> typing.Literal[True]:
             await self.waits.run_all([functools.partial(settle, write) for write in writes
@@ -334,8 +324,9 @@ class Caller:
                 if not fence.is_unsupported(failed):
                     await self._handle_failure(call, failed)
                 elif not fences:
-                    raise _NoFence(f"{call.target} offers neither Commit nor CloseSession; let "
-                                   "any proxy in front of the node pass them") from failed
+                    raise failures.Refused(
+                        f"{call.target} offers neither Commit nor CloseSession; let any proxy in "
+                        "front of the node pass them") from failed
                 else:
                     call.method, call.request = fences.pop(0)
 

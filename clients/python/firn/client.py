@@ -12,6 +12,7 @@ from google.protobuf.message import Message
 
 from firn import failures
 from firn.backup_file import BackupFile
+from firn.buffers import bytes_of_buffer
 from firn.caller import Caller, World
 from firn.endpoint_text import read_endpoint
 from firn.fence import Verdict, read_write_id
@@ -48,7 +49,9 @@ class HasEndpoints(typing.Protocol):
 
 def _bytes(text: Text) -> bytes:
     """Accepts only str and buffers; plain bytes(7) would give seven zeros."""
-    return text.encode() if isinstance(text, str) else bytes(memoryview(text))
+    if isinstance(text, bytes):
+        return bytes(text)
+    return text.encode() if isinstance(text, str) else bytes_of_buffer(text)
 
 
 def _consistency(stale_ms: int | None) -> kv_pb2.Consistency | None:

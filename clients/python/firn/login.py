@@ -28,7 +28,8 @@ def needs_token(method: Method) -> bool:
 
 
 def request_for(user: str, password: str) -> Message:
-    return kv_pb2.KeyValue(key=user.encode(), value=password.encode())
+    """os.environ has surrogates for bytes that are not UTF-8."""
+    return kv_pb2.KeyValue(key=user.encode(), value=password.encode(errors="surrogateescape"))
 
 
 def token_in(response: Message) -> Token:

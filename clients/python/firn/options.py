@@ -13,9 +13,10 @@ class Tls:
     again for each new connection, and ignores them while they are incomplete or do not match."""
     authorities: bytes | str | os.PathLike[str] | None = None
     """The authorities to trust. Without them, the client uses the system's trust store."""
-    certificate: bytes | str | os.PathLike[str] | None = None
+    # One PEM text may have both the certificate and its key.
+    certificate: bytes | str | os.PathLike[str] | None = dataclasses.field(default=None, repr=False)
     """The client's certificate, if the cluster requires one."""
-    key: bytes | str | os.PathLike[str] | None = None
+    key: bytes | str | os.PathLike[str] | None = dataclasses.field(default=None, repr=False)
     """The private key of `certificate`."""
 
     def __post_init__(self) -> None:
@@ -51,7 +52,7 @@ class Options:
     a write whose response is lost raises `UnknownOutcome` immediately."""
     tls: Tls | None = None
     """The certificates for TLS. Without them, the client connects in plaintext."""
-    token: str | bytes = ""
+    token: str | bytes = dataclasses.field(default="", repr=False)
     """The output of `firn etcd token`, for a cluster with users. Calls raise `Refused` once the
     token has expired, so a program that runs for long passes `user` and `password` instead."""
     user: str = ""

@@ -8,7 +8,9 @@
 The encoding is FoundationDB's tuple layer. None sorts first, integers sort before floats, and
 numbers of the same type sort by value.
 """
+import operator
 import struct
+import typing
 
 Part = None | bool | int | float | str | bytes
 
@@ -18,7 +20,7 @@ _ALL_BITS = (1 << 64) - 1
 _SIGN = 1 << 63
 
 
-def _encode(part: Part) -> bytes:
+def _encode(part: Part | typing.SupportsIndex) -> bytes:
     if part is None:
         return bytes([_NULL])
     if isinstance(part, bool):
@@ -36,6 +38,8 @@ def _encode(part: Part) -> bytes:
         return bytes([_TEXT]) + part.encode().replace(b"\0", b"\0\xff") + b"\0"
     if isinstance(part, bytes):
         return bytes([_BYTES]) + part.replace(b"\0", b"\0\xff") + b"\0"
+    if hasattr(part, "__index__"):
+        return _encode(operator.index(part))
     raise TypeError(f"a key part must be None, bool, int, float, str or bytes, not {part!r}")
 
 
@@ -63,17 +67,17 @@ def _decode(key: bytes, at: int) -> tuple[Part, int]:
     raise ValueError(f"malformed tuple key: unknown type code {code:#04x}")
 
 
-def tuple_key(*parts: Part) -> bytes:
+def tuple_key(*parts: Part | typing.SupportsIndex) -> bytes:
     """Encodes the parts as one key that sorts by its parts, as in `tuple_key("order", 7, -3.5)`.
 
-    A part is `None`, a `bool`, an `int`, a `float`, a `str` or `bytes`. Numbers of one type sort by
-    their value, and all integers sort before all floats. The key has the same bytes in every
-    language.
+    A part is `None`, a `bool`, an integer such as an `int` or a `numpy.int64`, a `float`, a `str`
+    or `bytes`. Numbers of one type sort by their value, and all integers sort before all floats.
+    The key has the same bytes in every language.
     """
     return b"".join(map(_encode, parts))
 
 
-def tuple_range(*parts: Part) -> tuple[bytes, bytes]:
+def tuple_range(*parts: Part | typing.SupportsIndex) -> tuple[bytes, bytes]:
     """Returns the lower and upper bound of all tuple keys that begin with these parts, as in
     `database.scan(*tuple_range("order"))`."""
     lower = tuple_key(*parts)

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The dict-like views that keys(), items() and values() return, over all keys or a range.
 
-A view reflects the database at the time it is read. These methods used to return iterators, so for
-compatibility, calling next() on a view turns it into one.
+A view reflects the database at the time it is read.
 """
 import collections.abc
 import typing
+
+from firn.buffers import bytes_of_buffer
 
 # The cluster client needs no engine. Only the stub's Scan is generic, so its uses are quoted.
 lazy from firn._engine import Reader, Scan
@@ -14,14 +15,16 @@ Text = bytes | bytearray | memoryview | str
 
 
 def _bytes_of(text: object) -> bytes | None:
+    if isinstance(text, bytes):
+        return text
     if isinstance(text, str):
         return text.encode("utf-8", "surrogatepass")
-    return bytes(text) if isinstance(text, (bytes, bytearray, memoryview)) else None
+    return bytes_of_buffer(text) if isinstance(text, collections.abc.Buffer) else None
 
 
 def _frozen(bound: Text | None) -> Text | None:
     """Copies a buffer, which the caller may reuse before the view is read."""
-    return bound if bound is None or isinstance(bound, (str, bytes)) else bytes(memoryview(bound))
+    return bound if bound is None or isinstance(bound, (str, bytes)) else bytes_of_buffer(bound)
 
 
 class _View[Item]:
@@ -34,7 +37,6 @@ class _View[Item]:
         self._range = (_frozen(lower), _frozen(upper))
         self._prefix = _frozen(prefix)
         self._reverse = reverse
-        self._iterator: "Scan[Item] | None" = None
 
     def _read(self, reverse: bool) -> "Scan[Item]":
         read: "collections.abc.Callable[..., Scan[Item]]" = getattr(self._mapping, self._method)
@@ -54,15 +56,10 @@ class _View[Item]:
         return self._mapping._count(*self._range, self._prefix)  # pylint: disable=protected-access
 
     def __iter__(self) -> "Scan[Item]":
-        return self._read(self._reverse) if self._iterator is None else self._iterator
+        return self._read(self._reverse)
 
     def __reversed__(self) -> "Scan[Item]":
         return self._read(not self._reverse)
-
-    def __next__(self) -> Item:
-        if self._iterator is None:
-            self._iterator = self._read(self._reverse)
-        return next(self._iterator)
 
 
 class Keys(_View[bytes], collections.abc.KeysView[bytes]):

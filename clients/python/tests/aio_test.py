@@ -3,6 +3,8 @@
 import asyncio
 import contextlib
 import copy
+import ctypes
+import decimal
 import gc
 import inspect
 import pickle
@@ -190,8 +192,10 @@ async def test_a_batch_is_atomic_and_keeps_the_writes_of_a_failed_commit(databas
     with pytest.raises(firn.InvalidArgument):
         await batch.commit()
     assert len(batch) == 1
-    with pytest.warns(RuntimeWarning, match="drops the writes of its failed commit"):
+    with pytest.raises(firn.InvalidArgument, match="failed commit"):
         batch.put("c", "3")
+    batch.discard()
+    batch.put("c", "3")
     await batch.commit(durability="disk")
     assert await listed(database) == [b"a", b"c"]
 
@@ -211,13 +215,79 @@ async def test_an_explicit_transaction(database):
     await database.put("a", "changed")
     with pytest.raises(firn.Conflict):
         await transaction.commit()
-    with pytest.warns(RuntimeWarning, match="has also discarded"):
-        async with database.transaction() as transaction:
-            transaction.delete_range("", None)
-            with contextlib.suppress(LookupError):
-                async with transaction.keyspace(database):
-                    raise LookupError
     assert await listed(database.values()) == [b"changed", b"3"]
+
+
+async def test_a_caught_exception_of_an_inner_block_commits_no_half(database):
+    async def transfer(whole):
+        whole["debit"] = "1"
+        with contextlib.suppress(LookupError):
+            async with whole.keyspace(database) as view:
+                view["note"] = "1"
+                raise LookupError
+
+    with pytest.raises(firn.Closed, match="nothing was written"):
+        async with database.transaction() as transaction:
+            await transfer(transaction)
+    with pytest.raises(firn.Closed, match="nothing was written"):
+        await database.transact(transfer)
+    assert await listed(database) == []
+    async with database.batch() as batch:
+        await transfer(batch)
+        batch["credit"] = "1"
+    assert await listed(database) == [b"credit", b"debit"]
+
+
+@pytest.mark.parametrize("kind", ["batch", "transaction"])
+async def test_tasks_with_interleaved_blocks_commit_all_or_nothing(database, kind):
+    async def fill(whole, name, value, turns):
+        async with whole.keyspace(database) as view:
+            for turn in range(turns):
+                view[f"{name}{turn}"] = "1"
+                await asyncio.sleep(0)
+            view[name] = value
+
+    for failing_turns, waits in (1, True), (3, True), (1, False):
+        with pytest.raises(firn.Closed if waits else TypeError):
+            async with getattr(database, kind)() as whole:
+                tasks = [asyncio.create_task(fill(whole, *each)) for each in (("a", None, failing_turns), ("b", "1", 2))]
+                await asyncio.gather(*tasks, return_exceptions=waits)
+        await asyncio.gather(*tasks, return_exceptions=True)
+        assert await listed(database) == []
+    with pytest.raises(firn.Closed, match="outlasted"):
+        async with getattr(database, kind)() as whole:
+            late = asyncio.create_task(fill(whole, "late", "1", 2))
+            await asyncio.sleep(0)
+    with pytest.raises(firn.Closed):
+        await late
+    async with getattr(database, kind)() as whole:
+        await asyncio.gather(fill(whole, "a", "1", 1), fill(whole, "b", "1", 2))
+    assert await listed(database) == [b"a", b"a0", b"b", b"b0", b"b1"]
+
+
+async def test_transact_refuses_work_that_has_captured_the_transaction(database):
+    async def body(transaction):
+        async def rest():
+            transaction["credit"] = "1"
+
+        transaction["debit"] = "1"
+        return rest()
+
+    with pytest.raises(TypeError, match="nothing was written"):
+        await database.transact(body)
+    assert await listed(database) == []
+
+
+async def test_no_write_changes_its_operand_or_has_no_lifetime(database):
+    with pytest.raises(TypeError):
+        await database.add("a", decimal.Decimal("1.5"))
+    with pytest.raises(TypeError, match="single number"):
+        await database.put("a", ctypes.c_int64(1))
+    with pytest.raises(firn.InvalidArgument, match="above 0"):
+        await database.put("a", "1", expire_after=0)
+    async with database.transaction() as transaction:
+        with pytest.raises(firn.InvalidArgument, match="above 0"):
+            transaction.put("a", "1", expire_after=0)
 
 
 async def test_concurrent_transfers_keep_their_sum(database):

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests batches and transactions with temporary handles, reused buffers and failures."""
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 import firn
@@ -71,7 +73,7 @@ def test_a_commit_that_cannot_succeed_raises_each_time(kind, database):
     assert not database
 
 
-def test_a_batch_that_goes_on_after_a_failure_starts_empty(database):
+def test_a_batch_goes_on_after_a_failed_commit_only_once_it_is_discarded(database):
     def fail(batch):
         batch.add("n", 1)
         batch[OVERSIZED_KEY] = ""
@@ -80,12 +82,13 @@ def test_a_batch_that_goes_on_after_a_failure_starts_empty(database):
 
     with database.batch() as batch:
         fail(batch)
-        batch.discard()
-        fail(batch)
-        with pytest.warns(RuntimeWarning, match="failed commit"):
+        with pytest.raises(firn.InvalidArgument, match="failed commit"):
             batch.add("n", 1)
-    with pytest.warns(RuntimeWarning, match="failed commit"), batch:
+        batch.discard()
+        batch.add("n", 1)
+    with pytest.raises(firn.InvalidArgument, match="failed commit"), batch:
         fail(batch)
+    assert len(batch) == 2
     assert database == {b"n": b"1"}
 
 
@@ -123,11 +126,13 @@ def test_the_block_of_a_view_commits_if_it_is_the_outermost(kind, database):
     assert (list(users), list(database)) == ([b"a"], [b"b"])
 
 
-def test_each_block_of_the_batch_itself_commits(database):
-    with database.batch() as batch:
-        with batch:
-            batch["a"] = "1"
-        assert "a" in database
+@pytest.mark.parametrize("kind", ["batch", "transaction", "bulk_load"])
+def test_a_second_block_of_the_same_object_is_an_inner_one(kind, database):
+    with pytest.raises(LookupError), getattr(database, kind)() as whole:
+        with whole:
+            whole["a"] = "1"
+        raise LookupError
+    assert not database
 
 
 def test_a_batch_skips_inner_blocks_that_fail_or_discard(database):
@@ -145,13 +150,46 @@ def test_a_batch_skips_inner_blocks_that_fail_or_discard(database):
     assert list(users) == [b"a", b"b"] and not database
 
 
-@each_kind
-def test_a_swallowed_exception_of_an_inner_block_writes_no_half_and_warns(kind, database):
-    with pytest.warns(RuntimeWarning, match="discarded"), getattr(database, kind)() as whole:
-        whole["a"] = "1"
-        with pytest.raises(TypeError), whole.keyspace(database) as view:
-            view["b"] = view[None] = "1"
+def swallow_an_inner_failure(whole, keyspace):
+    whole["debit"] = "1"
+    with pytest.raises(TypeError), whole.keyspace(keyspace) as view:
+        view["note"] = view[None] = "1"
+
+
+def test_a_batch_undoes_only_the_inner_block(database):
+    users = database.keyspace("users")
+    with database.batch() as batch:
+        swallow_an_inner_failure(batch, users)
+        with batch.keyspace(users) as view:
+            view["discarded"] = "1"
+            view.discard()
+            view["kept"] = "1"
+        batch["credit"] = "1"
+    assert (list(database), list(users)) == ([b"credit", b"debit"], [b"kept"])
+
+
+def test_a_transaction_raises_at_its_end_after_an_inner_failure(database):
+    with pytest.raises(firn.Closed, match="nothing was written"), database.transaction() as transaction:
+        swallow_an_inner_failure(transaction, database)
+    with pytest.raises(firn.Closed, match="nothing was written"):
+        database.transact(lambda transaction: swallow_an_inner_failure(transaction, database))
+    with database.transaction() as transaction:
+        swallow_an_inner_failure(transaction, database)
+        transaction.discard()
     assert not database
+
+
+def test_a_batch_undoes_no_write_of_another_thread(database):
+    with pytest.raises(firn.Closed, match="nothing was written"), database.batch() as batch:
+        with pytest.raises(LookupError), batch.keyspace(database), ThreadPoolExecutor() as pool:
+            pool.submit(batch.put, "debit", "1").result()
+            raise LookupError
+        batch["credit"] = "1"
+        with pytest.raises(firn.Closed, match="nothing was written"):
+            batch.commit()
+    with batch:
+        batch["later"] = "1"
+    assert list(database) == [b"later"]
 
 
 def test_a_failed_inner_block_takes_the_blocks_within_it_along(database):
@@ -229,7 +267,7 @@ def test_transact_refuses_an_iterator_that_has_done_none_of_its_writes(database)
             database.transact(body)
 
 
-def test_a_body_that_only_keeps_its_transaction_commits_with_a_warning(database):
+def test_transact_refuses_work_that_could_still_reach_the_transaction(database):
     kept = []
 
     def body(transaction):
@@ -237,6 +275,6 @@ def test_a_body_that_only_keeps_its_transaction_commits_with_a_warning(database)
         transaction["ordered"] = "1"
         return pay_in_a_generator(database)
 
-    with pytest.warns(RuntimeWarning, match="not part of the transaction"):
+    with pytest.raises(TypeError, match="nothing was written"):
         database.transact(body)
-    assert list(database) == [b"ordered"]
+    assert not database

@@ -74,7 +74,7 @@ def test_scans_are_iterators(database):
     assert list(database.scan("00100", "00103")) == entries[100:103]
     assert list(database.scan(prefix="0123", reverse=True)) == entries[1239:1229:-1]
     assert list(database.keys(upper="00002")) == [b"00001"]
-    assert next(database.values(reverse=True)) == b"v4999"
+    assert next(iter(database.values(reverse=True))) == b"v4999"
     with pytest.raises(firn.InvalidArgument):
         database.scan("a", prefix="b")
         list(database.scan("a", prefix="b"))
@@ -454,7 +454,10 @@ def test_each_write_has_its_own_expiry(database: firn.Database, kind: str) -> No
         target.put("put", "1", expire_after=3600)
         target.add("add", 1, expire_after=datetime.timedelta(hours=2))
         target.append("append", "1", expire_after=3 * 3600)
-        target.put("gone", "1", expire_after=-60)
+        for write, operand in (target.put, "2"), (target.add, 1), (target.append, "2"):
+            for lifetime in 0, -60, datetime.timedelta():
+                with pytest.raises(firn.InvalidArgument, match="above 0"):
+                    write("before", operand, expire_after=lifetime)
         target["after"] = "1"
         if target is not keys:
             target.commit()

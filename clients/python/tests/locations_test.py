@@ -53,14 +53,15 @@ def test_a_mistyped_url_is_refused_unless_it_exists(folder: Path) -> None:
         firn.open(name).close()
 
 
-@pytest.mark.filterwarnings("ignore:.*local directory")
-def test_a_database_that_a_release_made_at_a_url_stays_reachable(folder: Path) -> None:
-    firn.open("./" + URL).close()
-    with firn.open(URL) as database:
+def test_a_url_that_is_also_a_directory_opens_only_as_a_path(folder: Path) -> None:
+    with firn.open("./" + URL) as database:
         database["key"] = "value"
-        assert repr(database) == "<firn.Database 'firn://127.0.0.1'>"
-    assert run("get", "key", "--data", URL).stdout.strip() == "value"
-    firn.destroy(URL)
+    for call in (firn.open, firn.open_reader, firn.destroy):
+        with pytest.raises(firn.InvalidArgument, match=r"put \./ before") as refusal:
+            call(URL)
+        assert "secret" not in str(refusal.value)
+    assert run("get", "key", "--data", "./" + URL).stdout.strip() == "value"
+    firn.destroy("./" + URL)
     assert not list(folder.iterdir())
 
 
@@ -98,7 +99,9 @@ def test_restores_refuse_a_url(folder: Path) -> None:
 
 
 def test_a_wrong_call_does_not_quote_the_password() -> None:
-    for call in (lambda: firn.open(URL, "r"), lambda: firn.open(url=URL), lambda: firn.open_reader(URL, 1)):
+    for call in (lambda: firn.open(URL, "r"), lambda: firn.open(url=URL), lambda: firn.open_reader(URL, 1),
+                 lambda: firn.restore_archive("archive", archive_key=b"secret"),
+                 lambda: firn.open_archive_at("archive", archive_key=b"secret")):
         with pytest.raises(TypeError, match="directory") as refusal:
             call()
         assert "secret" not in str(refusal.value)

@@ -385,9 +385,5 @@ def test_views_support_ranges_and_reverse_order(database):
         assert len(view) == 100 and not database.keys()
 
 
-def test_views_support_next(database):
-    database.update(a="1", b="2", c="3")
-    keys = database.keys()
-    assert next(keys) == b"a" and list(keys) == [b"b", b"c"]
-    database.update(entries={"d": "4"})
-    assert database["d"] == b"4" and {database: 1}[database] == 1
+def test_a_database_is_hashable(database):
+    assert {database: 1}[database] == 1

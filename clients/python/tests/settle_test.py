@@ -226,14 +226,16 @@ def test_closing_the_session_is_the_fence_of_a_cluster_without_commits(client, o
     assert payments(other) == ["paid/second"]
 
 
-def test_client_warns_and_continues_behind_a_proxy_without_any_fence(client, proxy):
+def test_client_reads_nothing_while_a_proxy_passes_no_fence(client, proxy):
     write_id = give_up(client, proxy).write_id
     for method in ("Commit", "CloseSession"):
         proxy.plan(method, *["unimplemented"] * 2)
     with pytest.raises(firn.UnknownOutcome, match="neither Commit nor CloseSession"):
         client.settle(write_id)
-    with pytest.warns(RuntimeWarning, match=f"write ID {write_id} may still be applied"):
-        assert payments(client) == []
+    with pytest.raises(firn.Refused, match="was not sent.*let any proxy"):
+        payments(client)
+    assert payments(client) == []
+    assert OK not in proxy.deliver()
 
 
 def test_write_without_a_request_id_says_that_it_may_be_applied_later(proxy):

@@ -61,10 +61,10 @@ Result<std::optional<std::string>> CheckDatabaseLocation(const std::string& loca
   if (const Result<void> local = RequireLocalPath(files, location); !local) {
     return Error{may_create ? local.error().code : ErrorCode::kNotFound, local.error().context};
   }
-  std::optional<std::string> warning;
   if (const std::optional<UrlParts> url = SplitAtScheme(location)) {
-    warning = url->scheme + "://...: opens an existing local directory, not a server or a " +
-              "bucket; if that is intended, put ./ before the location";
+    return Error{ErrorCode::kInvalidArgument,
+                 url->scheme + "://...: is both a URL and an existing local directory: put ./ " +
+                     "before the location to open the directory, or move that directory away"};
   }
   // Listing the tables of a large database would be slow.
   const bool has_database = files.OpenReadable(JoinPath(location, kSuperFileName)).has_value();
@@ -73,7 +73,7 @@ Result<std::optional<std::string>> CheckDatabaseLocation(const std::string& loca
                         : IsNodeDirectory(files, path, NamesIn(files, path));
   };
   if (!is_node(location) && !is_node(JoinPath(location, kEtcdNodePath))) {
-    return warning;
+    return std::optional<std::string>();
   }
   if (has_database) {
     return std::optional(location +

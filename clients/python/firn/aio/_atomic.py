@@ -161,8 +161,11 @@ class Transaction(Reader):
 
 def _check_body_has_run(result: object) -> None:
     """A body may return other work, such as a message to send after the commit."""
-    is_deferred = inspect.iscoroutine(result) or inspect.isasyncgen(result)
-    if is_deferred and any(isinstance(each, Transaction) for each in gc.get_referents(result)):
+    if not (inspect.iscoroutine(result) or inspect.isasyncgen(result)):
+        return
+    variables = gc.get_referents(result)
+    variables += gc.get_referents(*(each for each in variables if isinstance(each, types.CellType)))
+    if any(isinstance(each, Transaction) for each in variables):
         if inspect.iscoroutine(result):
             result.close()  # Python would also warn that it was never awaited.
         raise TypeError(
