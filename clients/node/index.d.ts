@@ -143,7 +143,8 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
    * when the write was called, but at least 50 ms and at most 500 ms. So a hold cannot protect a body
    * that runs longer than that wait, beside writers that keep renewing a key.
    *
-   * A generator function is refused with FIRN_INVALID_ARGUMENT, because its work would run after the commit.
+   * If `body` returns a generator, whose work would run after the commit, `transact` writes nothing and rejects with
+   * FIRN_INVALID_ARGUMENT.
    */
   transact<T> (
     body: (transaction: TransactionView<KDefault, VDefault>) => T | PromiseLike<T>,
@@ -192,8 +193,8 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
 declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
   /**
    * `location` is a local directory, which is created with its missing parents, or the URL of a cluster. Any
-   * other URL, and a server's data directory, are refused. If such a path already holds an embedded database,
-   * that database opens with a FIRN_AMBIGUOUS_LOCATION warning, or fails to open with `strict: true`.
+   * other URL, and a server's data directory, are refused. If a server's directory also holds an embedded
+   * database, that database opens with a FIRN_AMBIGUOUS_LOCATION warning.
    *
    * `firn://db1,db2/search` opens the keyspace `search` as a database of its own: `clear`, sublevels and
    * `changesSince` cover only that keyspace. `keyspace()` and `keyspaces()` still reach the whole cluster.
@@ -317,21 +318,40 @@ export class Resources {
 }
 
 /**
- * A bigint is stored as an integer, and a number as a double, so write `9n` for the part that other languages
- * write as `9`. All integers sort before all doubles.
+ * A bigint is stored as an integer, which other languages write as `9`. All integers sort before all doubles.
+ * The encoding decides what a number is.
  */
 export type Tuple = ReadonlyArray<null | Uint8Array | string | bigint | number | boolean>
 
 /** A `keyEncoding` for keys that sort by their parts. It has the same bytes in every language. */
-export const tupleEncoding: {
-  name: 'firn-tuple'
+export interface TupleEncoding {
+  name: string
   format: 'buffer'
   encode (parts: Tuple): Buffer
+  /** Encoding the returned array gives the same bytes again. */
   decode (key: Uint8Array): Tuple
 }
 
-/** Returns the options for `iterator` or `clear` that select the keys that begin with `parts`. */
-export function tupleRange (parts: Tuple): { gte: Tuple, lt: Tuple, keyEncoding: typeof tupleEncoding }
+/**
+ * Stores a number with a fraction as a double. It refuses a whole number with FIRN_INVALID_ARGUMENT, because `9`
+ * and `9.0` are different keys in other languages. Write `9n`, or choose one of the two variants. It reads every
+ * key: integers as bigints, and doubles as numbers.
+ */
+export const tupleEncoding: TupleEncoding & {
+  /**
+   * Every number is an integer, such as an ID. Integers are read as numbers, or as bigints if they are not safe.
+   * It refuses a number with a fraction, and a stored key that has a double.
+   */
+  integers: TupleEncoding
+  /** Every number is a double, such as a price, so that 1.5 sorts before 2. Integers are bigints. */
+  doubles: TupleEncoding
+}
+
+/**
+ * Returns the options for `iterator` or `clear` that select the keys that begin with `parts`. They replace the
+ * level's `keyEncoding` with this one, by default `tupleEncoding`.
+ */
+export function tupleRange (parts: Tuple, keyEncoding?: TupleEncoding): { gte: Tuple, lt: Tuple, keyEncoding: TupleEncoding }
 
 export interface FirnSnapshot extends AbstractSnapshot {
   /** Resolves to the last write that the snapshot sees, for `changesSince`. */
@@ -522,7 +542,7 @@ interface IgnoredOptions {
 
 /** The manual's reference explains each option, in snake case. Durations are milliseconds. */
 export interface OpenOptions extends AbstractOpenOptions, IgnoredOptions {
-  /** Defaults to true, which is 'dense'. Any other value is ignored with a warning. */
+  /** Defaults to true, which is 'dense'. */
   compression?: boolean | 'none' | 'lz4' | 'zstd' | 'dense' | undefined
   /** Total memory budget in bytes. Defaults to 256 MiB. */
   memoryBudgetBytes?: number | undefined
@@ -604,29 +624,20 @@ export interface OpenOptions extends AbstractOpenOptions, IgnoredOptions {
   /**
    * Names of options to accept on every call, although Firn does not use them.
    *
-   * Firn always accepts the options of abstract-level, classic-level and level. If a hook, a write listener,
-   * a subclass or a plugin could read other names, Firn accepts those too. It still reports likely mistakes,
-   * such as `ttl`, and its own options if they are misspelled or passed to the wrong call, such as
-   * `read_only`.
+   * Firn always accepts the options of abstract-level, classic-level and level, and the settings with which the
+   * database was opened. Unless you list its name here, a call fails with a TypeError if it has:
+   *
+   * - A name from another API, such as `ttl`, or `prefix`, `start` or `end` in place of `gte` or `lt`.
+   * - One of Firn's options that is misspelled, such as `read_only`, or that belongs to another call.
+   * - In a `clear` without bounds, any name that nothing reads, because the call would delete every key.
+   *
+   * Any other name gets a FIRN_IGNORED_OPTION warning, once for each kind of call, unless a hook, a write
+   * listener, a subclass or a plugin could read it.
    */
   userlandOptions?: readonly string[] | undefined
   /**
-   * By default, an unknown option gets a FIRN_IGNORED_OPTION warning, once for each kind of call, and the
-   * call goes on. With `strict` on the database or on a static method, the call fails with a TypeError
-   * instead.
-   *
-   * These calls fail even without `strict`:
-   *
-   * - `clear` with a name such as `prefix`, `start` or `end` in place of `gte` or `lt`, because it would
-   *   delete other keys too.
-   * - `clear` without bounds, but with an unknown option, a list in `keys`, a `limit` such as '1', or a key
-   *   in place of the options, because it would delete every key.
-   * - A chained batch's `write` with a `sublevel` that is not the level of each operation, because it would
-   *   use the wrong keys.
-   * - A read or write whose options hold a transaction or another level, except as a batch's `sublevel`,
-   *   because it would bypass the transaction or use the wrong keys.
-   * - An open with `archive_key` or `archive_key_file` in place of the camel-case name, because the archive
-   *   would not be encrypted.
+   * Makes a call fail with a TypeError where it would otherwise emit a warning. Static methods take this option
+   * too. FIRN_MIRROR_FALLBACK concerns no single call, and stays a warning.
    */
   strict?: boolean | undefined
 }

@@ -35,6 +35,16 @@ Napi::Value DescribeCopy(Napi::Env env, const LocalCopy& copy) {
   return described;
 }
 
+// A strict database stops before it makes a copy that would get a warning.
+Result<void> CheckStrictCopy(const Database& database, bool is_strict, const std::string& copy) {
+  const std::optional<std::string> warning =
+      is_strict && !database.is_remote() ? WarningForCopy(database, copy) : std::nullopt;
+  if (warning) {
+    return Error{ErrorCode::kInvalidArgument, *warning + ". 'strict: true' refuses such a copy"};
+  }
+  return {};
+}
+
 using Info = Napi::CallbackInfo;
 
 // Closing a connection takes a round trip, for which the garbage collector must not wait. Only a
@@ -226,19 +236,23 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   Napi::Value HoldWrites(const Info& /*info*/) { return queues_->writes->Pause(Env()); }
   void ResumeWrites(const Info& /*info*/) { queues_->writes->Resume(); }
 
-  Napi::Value Checkpoint(const Info& info) {  // directory
+  Napi::Value Checkpoint(const Info& info) {  // directory, whether strict
     return queues_->backups->AddWithValue(
         Env(),
-        [database = database(), directory = BytesOf(info[0])] {
+        [database = database(), directory = BytesOf(info[0]),
+         is_strict = info[1].ToBoolean().Value()]() -> Result<LocalCopy> {
+          FIRN_TRY(CheckStrictCopy(*database, is_strict, "the checkpoint"));
           return LocalCopy::Checkpoint(*database, directory);
         },
         DescribeCopy);
   }
 
-  Napi::Value Backup(const Info& info) {  // folder
+  Napi::Value Backup(const Info& info) {  // folder, whether strict
     return queues_->backups->AddWithValue(
         Env(),
-        [database = database(), folder = BytesOf(info[0])] {
+        [database = database(), folder = BytesOf(info[0]),
+         is_strict = info[1].ToBoolean().Value()]() -> Result<LocalCopy> {
+          FIRN_TRY(CheckStrictCopy(*database, is_strict, "the backup"));
           return LocalCopy::Backup(*database, folder);
         },
         DescribeCopy);

@@ -30,7 +30,7 @@ const CLOSE_CHECKS = 10
 
 function checkArchiveCall (archive, options) {
   checkArchive(archive)
-  return checkStaticCall(options, PLACES.archive)
+  checkStaticCall(options, PLACES.archive)
 }
 
 // Only a failure waits for libuv's threads, to get the error that programs expect of Node.js.
@@ -46,8 +46,9 @@ class FirnLevel extends BaseKeyspace {
 
   constructor (location, options) {
     checkText(location, 'location')
+    options = copySettings(options)
     const checker = new OptionChecker(options) // Sublevels and iterators need it before the open.
-    super(copySettings(options))
+    super(options)
     this.#location = location
     this.#isClusterUrl = native.isClusterUrl(location)
     this[kNativeDatabase] = new native.Database()
@@ -70,9 +71,8 @@ class FirnLevel extends BaseKeyspace {
   }
 
   async [kOpen] (options) {
-    this[kOptionChecker].configure(options)
-    this[kOptionChecker].check(options, PLACES.database)
-    const nativeOptions = toDatabaseOptions(this.#isClusterUrl ? undefined : this.#location, options, this[kOptionChecker])
+    this[kOptionChecker].checkOpen(options)
+    const nativeOptions = toDatabaseOptions(this.#isClusterUrl ? undefined : this.#location, options)
     const mayCreate = options.createIfMissing && !options.reader && !options.readOnly && !options.inMemory && !this.#isClusterUrl
     // The library judges the location and the archive before any folder is created.
     await this.#checkLocation(options, mayCreate)
@@ -185,17 +185,16 @@ class FirnLevel extends BaseKeyspace {
   async checkpoint (location, options) {
     checkText(location, 'location')
     this[kOptionChecker].checkUnobserved(options, PLACES.checkpoint)
-    await this.#copy(() => this[kNativeDatabase].checkpoint(location))
+    await this.#copy(() => this[kNativeDatabase].checkpoint(location, this[kOptionChecker].isStrict))
   }
 
   // Resolves to the new backup's directory.
   async backup (folder, options) {
     checkText(folder, 'folder')
     this[kOptionChecker].checkUnobserved(options, PLACES.backup)
-    return this.#copy(() => this[kNativeDatabase].backup(folder))
+    return this.#copy(() => this[kNativeDatabase].backup(folder, this[kOptionChecker].isStrict))
   }
 
-  // Even a strict database only warns, because the copy may be on an encrypted disk.
   async #copy (create) {
     const { directory, warning } = await this[kAfterWrites](create)
     if (warning) process.emitWarning(warning, { code: 'FIRN_PLAINTEXT_COPY' })
@@ -294,9 +293,9 @@ class FirnLevel extends BaseKeyspace {
   }
 
   static async restoreArchive (archive, location, moment = {}, options) {
-    const checker = checkArchiveCall(archive, options)
+    checkArchiveCall(archive, options)
     checkText(location, 'location', 'second')
-    return native.restoreArchive(archive, location, toMoment(moment), fromClassicOptions(options ?? {}, checker))
+    return native.restoreArchive(archive, location, toMoment(moment), fromClassicOptions(options ?? {}))
   }
 }
 

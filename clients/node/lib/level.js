@@ -9,6 +9,7 @@ const { changesSince } = require('./changes')
 const { copyBytes, copyShallow, copyProperties, copyBounds, copyEntry, copyOperations } = require('./copies')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
 const { isMerge, markMerge } = require('./merges')
+const { checkLimit } = require('./option-checker')
 const { PLACES, SETTINGS } = require('./option-names')
 const { recordOriginals } = require('./overrides')
 const { snapshotOf } = require('./snapshot')
@@ -147,6 +148,7 @@ const firnLevel = Base => class extends Base {
   #newIterator (create, options) {
     // _iterator is too late: if the iterator was deferred, an exception there makes open() fail.
     this[kDatabase][kOptionChecker].check(withoutSublevel(options, this), PLACES.iterator, this)
+    checkLimit(options?.limit)
     snapshotOf(options, this[kDatabase])
     if (this.status !== 'opening') return create.call(this, options)
     // A deferred iterator keeps its encoded bounds and targets until the level is open.

@@ -1,9 +1,8 @@
 'use strict'
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reports the options that nothing would read. Each gets one warning, because the call may still be
-// right. The call fails if its result would certainly be wrong, if it would delete every key, or if the
-// database is strict.
+// Judges the options that Firn would not read. One that Firn recognizes as a mistake fails the call, and so
+// does any that could make clear() delete every key. Other names are the caller's own, and get one warning.
 //
 // abstract-level passes unknown ("userland") options on to hooks, listeners and subclasses. They are
 // therefore accepted if the database has one of those, or declares them in userlandOptions.
@@ -11,7 +10,7 @@
 const { isDeepStrictEqual } = require('util')
 const { BOUNDS } = require('./copies')
 const { kDatabase, kPackageClass, invalidArgument } = require('./internal')
-const { PLACES, SETTINGS, isMisplaced, isLikelyMistake, mustNotIgnore, adviceOn } = require('./option-names')
+const { PLACES, SETTINGS, isMistake, adviceOn } = require('./option-names')
 
 // Records that are spread into a batch can have any number of names.
 const NAMES_PER_PLACE_MAX = 32
@@ -41,29 +40,49 @@ function checkClearArgument (argument) {
   }
 }
 
+// abstract-level replaces any limit that is not an integer with "none".
+function checkLimit (limit) {
+  const meansNoLimit = limit == null || limit === false || limit === '' || limit < 0 || Number(limit) === Infinity
+  if (!meansNoLimit && !Number.isInteger(limit)) throw invalidArgument("The option 'limit' must be an integer")
+}
+
 // One for each database.
 class OptionChecker {
   #isStrict = false
   #levels = new Set() // The database, and its open keyspaces and sublevels.
   #declared = new Set()
+  #settings // Those of the database's last open.
   #observed = new Set() // Saves searching the levels again.
-  #reported = new Map() // The names for each place. Saves judging them again.
+  #reported = new Map() // The names for each place that have had their warning.
   #warnings
 
-  constructor (options, warnings = new Set()) {
+  constructor (settings, warnings = new Set()) {
     this.#warnings = warnings
-    this.configure(options)
+    this.#settings = { ...settings }
+    this.#configure(settings)
   }
 
-  configure (options) {
+  #configure (options) {
     const names = options?.userlandOptions ?? []
     if (!Array.isArray(names) || names.some(name => typeof name !== 'string')) {
       throw invalidArgument("The option 'userlandOptions' must be an array of names")
     }
     for (const name of names) this.#declared.add(name)
     this.#reported.clear()
+    if (typeof (options?.strict ?? false) !== 'boolean') throw invalidArgument("The option 'strict' must be a boolean")
     this.#isStrict = options?.strict === true
-    if (typeof options?.strict !== 'boolean') this.ignoreValue('strict', options?.strict, 'a boolean')
+  }
+
+  // Checks the options with which the database opens.
+  checkOpen (options) {
+    this.#configure(options)
+    this.#settings = {}
+    this.check(options, PLACES.database)
+    this.#settings = options
+  }
+
+  get isStrict () {
+    return this.#isStrict
   }
 
   addLevel (level) {
@@ -74,7 +93,7 @@ class OptionChecker {
     this.#levels.delete(level)
   }
 
-  // The message must read well as a warning and as an error.
+  // Only for a call whose result is right. The message must read well as a warning and as an error.
   warnOrThrow (message, code = 'FIRN_IGNORED_OPTION') {
     if (this.#isStrict) throw invalidArgument(message)
     if (this.#warnings.has(message)) return
@@ -82,19 +101,14 @@ class OptionChecker {
     process.emitWarning(`${message}. With 'strict: true', firn-level refuses such a call.`, { code })
   }
 
-  ignoreValue (name, value, expected) {
-    if (value != null) this.warnOrThrow(`The option '${name}' has no effect unless it is ${expected}`)
-  }
-
   // For abstract-level's methods. `level` is the receiver of the call, if that may not be open yet.
   check (options, place, level) {
     if (typeof options !== 'object') return // As in abstract-level.
     for (const name in options) {
       if (this.#accepts(name, options, place)) continue
-      if (mustNotIgnore(name, options, place)) throw invalidArgument(orDeclare(noEffect(name, place)))
+      if (isMistake(name, options[name], place)) throw invalidArgument(orDeclare(noEffect(name, place)))
       const reported = this.#reported.get(place) ?? new Set()
-      if (reported.has(name)) continue
-      if (isLikelyMistake(name, options[name], place) || (reported.size < NAMES_PER_PLACE_MAX && !this.#isObserved(name, level))) {
+      if (!reported.has(name) && reported.size < NAMES_PER_PLACE_MAX && !this.#isObserved(name, level)) {
         this.warnOrThrow(orDeclare(noEffect(name, place)))
         this.#reported.set(place, reported.add(name))
       }
@@ -106,24 +120,19 @@ class OptionChecker {
   checkClear (options) {
     checkClearArgument(options)
     if (typeof options !== 'object' || options === null) return
-    // abstract-level replaces any limit that is not an integer with "none".
-    const { limit } = options
-    const isLimited = Number.isInteger(limit) && limit >= 0
+    checkLimit(options.limit)
+    const isLimited = Number.isInteger(options.limit) && options.limit >= 0
     if (!isLimited && BOUNDS.every(name => options[name] === undefined)) this.#checkClearOfAll(options)
-    if (!Number.isInteger(limit) && limit !== Infinity) this.ignoreValue('limit', limit, 'an integer')
   }
 
   #checkClearOfAll (options) {
     const place = PLACES.clear
-    const { limit, keys } = options
-    const meansNoLimit = limit == null || limit === false || limit === '' || limit < 0 || Number(limit) === Infinity
-    if (!meansNoLimit) throw wouldClearAll("The option 'limit' has no effect unless it is an integer")
-    if (keys?.[Symbol.iterator] !== undefined && !this.#declared.has('keys')) {
+    if (options.keys?.[Symbol.iterator] !== undefined && !this.#declared.has('keys')) {
       throw wouldClearAll(orDeclare(noEffect('keys', place, 'delete them in a batch')))
     }
     for (const [name, value] of Object.entries(options)) {
       if (this.#accepts(name, options, place)) continue
-      if (isMisplaced(name, value, place) || !this.#isObserved(name)) {
+      if (isMistake(name, value, place) || !this.#isObserved(name)) {
         throw wouldClearAll(orDeclare(noEffect(name, place, adviceOn(name, place, "select keys with 'gte' and 'lt'"))))
       }
     }
@@ -131,23 +140,25 @@ class OptionChecker {
 
   // For the methods that abstract-level does not have, whose options reach no hook.
   checkUnobserved (options, place) {
-    if (options != null && typeof options !== 'object') {
-      return this.warnOrThrow(`The options of ${place.description} must be an object`)
-    }
+    if (options != null && typeof options !== 'object') throw invalidArgument(`The options of ${place.description} must be an object`)
     for (const name in options) {
-      if (!this.#accepts(name, options, place)) this.warnOrThrow(noEffect(name, place))
+      if (this.#accepts(name, options, place)) continue
+      if (isMistake(name, options[name], place)) throw invalidArgument(orDeclare(noEffect(name, place)))
+      this.warnOrThrow(noEffect(name, place))
     }
   }
 
-  // Reports only likely mistakes, because the caller has had no chance to add hooks.
+  // Reports no unknown name, because the caller has had no chance to add hooks.
   checkNewSublevel (options) {
     const place = PLACES.sublevel
-    const report = (name, advice) => this.warnOrThrow(orDeclare(noEffect(name, place, advice)))
     for (const [name, value] of Object.entries(options)) {
-      if (value == null || this.#declared.has(name)) continue
-      if (name === 'compression') report(name, 'set it on the database or on a keyspace')
-      if (name === 'writeBufferSize') report(name, 'set it on the database')
-      if (!place.names.has(name) && isLikelyMistake(name, value, place)) report(name)
+      if (value == null || this.#declared.has(name) || this.#isInEffect(name, value)) continue
+      // Programs for classic-level pass these two, which change no result.
+      if (name === 'compression' || name === 'writeBufferSize') {
+        this.warnOrThrow(orDeclare(noEffect(name, place, 'set it on the database')))
+      } else if (!place.names.has(name) && isMistake(name, value, place)) {
+        throw invalidArgument(orDeclare(noEffect(name, place)))
+      }
     }
   }
 
@@ -157,14 +168,18 @@ class OptionChecker {
     for (const name of SETTINGS) {
       if (given[name] == null || isDeepStrictEqual(given[name], inEffect[name])) continue
       if (name === 'readOnly' && given.readOnly === readOnly) continue
-      this.warnOrThrow(`The option '${name}' has no effect on a database that is already open: close it first`)
+      throw invalidArgument(`The option '${name}' has no effect on a database that is already open: close it first`)
     }
   }
 
-  // Programs share the database's options with its sublevels, so 'strict' must not refuse itself.
   #accepts (name, options, place) {
-    return place.names.has(name) || options[name] == null || this.#declared.has(name) ||
-      (name === 'strict' && options.strict === this.#isStrict)
+    return place.names.has(name) || options[name] == null || this.#declared.has(name) || this.#isInEffect(name, options[name])
+  }
+
+  // Programs share the database's options with its sublevels and calls, for which those settings hold.
+  #isInEffect (name, value) {
+    if (name === 'strict') return value === this.#isStrict
+    return SETTINGS.includes(name) && name !== 'expireAfter' && isDeepStrictEqual(value, this.#settings[name])
   }
 
   #isObserved (name, level) {
@@ -177,11 +192,10 @@ class OptionChecker {
 
 const staticWarnings = new Set()
 
-// Checks the options of a static method, which has its own 'strict'. Returns the checker.
+// Checks the options of a static method, which has its own 'strict'.
 function checkStaticCall (options, place) {
-  const checker = new OptionChecker(options, staticWarnings)
-  checker.checkUnobserved(options, place)
-  return checker
+  const { strict, userlandOptions } = options ?? {}
+  new OptionChecker({ strict, userlandOptions }, staticWarnings).checkUnobserved(options, place)
 }
 
-module.exports = { OptionChecker, checkClearArgument, checkStaticCall }
+module.exports = { OptionChecker, checkClearArgument, checkLimit, checkStaticCall }

@@ -4,7 +4,7 @@
 // Which options each call accepts, and what another name there probably means.
 
 const native = require('./native')
-const { kDatabase, TRANSACTION } = require('./internal')
+const { TRANSACTION } = require('./internal')
 
 const ENCODINGS = ['keyEncoding', 'valueEncoding']
 const ABSTRACT_OPEN = [...ENCODINGS, 'createIfMissing', 'errorIfExists', 'passive']
@@ -69,51 +69,27 @@ const ADVICE = new Map(Object.entries({
 
 const normalize = name => name.replaceAll('_', '').toLowerCase()
 const spellingOf = (name, { names }) => [...names].find(known => normalize(known) === normalize(name))
-// Other spellings of short names, such as 'Type', are more likely the caller's own.
 const FIRN_SPELLINGS = new Set([...FIRN_NAMES].filter(name => /[A-Z]/.test(name)).map(normalize))
 
-// Whether the option is one of Firn's own, in the wrong place or spelling.
-function isMisplaced (name, value, place) {
+// The names that other APIs have for a range or its bounds.
+const RANGE_NAMES = new Set(['prefix', 'range', 'key', 'start', 'from', 'min', 'lower', 'end', 'to', 'max', 'upper'])
+const isRangeName = (name, place) => place.names.has('gte') && RANGE_NAMES.has(normalize(name))
+
+// Whether the option is meant for Firn, even if a hook or a plugin could read it.
+function isMistake (name, value, place) {
+  if (isRangeName(name, place)) return value.length !== 0 // An empty prefix or bound selects all keys.
   if (name === 'at') return value.time !== undefined || value.sequence !== undefined
-  return FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name)) || /[A-Z]/.test(spellingOf(name, place) ?? '')
-}
-
-// Whether the option is probably meant for Firn, even if a hook or a plugin could read it.
-const isLikelyMistake = (name, value, place) => ADVICE.has(name) || isMisplaced(name, value, place)
-
-// The names that other APIs have for a range, and the bounds that each stands for.
-const RANGE_NAMES = new Map([
-  ...['prefix', 'range', 'key'].map(name => [name, ['gt', 'lt']]),
-  ...['start', 'from', 'min', 'lower', 'gt', 'gte'].map(name => [name, ['gt']]),
-  ...['end', 'to', 'max', 'upper', 'lt', 'lte'].map(name => [name, ['lt']])
-])
-
-// Whether clear() lacks a bound that the option stands for, and so would delete other keys too.
-function lacksBound (name, options) {
-  const bounds = RANGE_NAMES.get(normalize(name)) ?? []
-  return options[name].length !== 0 && bounds.some(bound => (options[bound] ?? options[`${bound}e`]) === undefined)
-}
-
-// Whether the option is a misspelled key, without which the archive would be written in plaintext.
-function lacksArchiveKey (name, { archive, archiveKey, archiveKeyFile }) {
-  return /^archivekey(file)?$/.test(normalize(name)) && archive != null && (archiveKey ?? archiveKeyFile) == null
-}
-
-// Whether a call that ignores the option certainly has a wrong result.
-function mustNotIgnore (name, options, place) {
-  if (place === PLACES.database) return lacksArchiveKey(name, options)
-  if (place === PLACES.sublevel || place === PLACES.keyspace) return false
-  // The operation would use the keys of another level, or bypass the transaction.
-  if (name === 'sublevel' || name === 'keyspace' || name === 'transaction') return options[name][kDatabase] !== undefined
-  return place === PLACES.clear && lacksBound(name, options)
+  if (ADVICE.has(name.toLowerCase()) || FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name))) return true
+  // Records are spread into a batch, so a short name such as 'Type' is more likely the caller's own there.
+  const spelling = spellingOf(name, place)
+  return spelling !== undefined && (place !== PLACES.batch || /[A-Z]/.test(spelling))
 }
 
 function adviceOn (name, place, otherwise = 'remove it') {
   const spelling = spellingOf(name, place)
   if (spelling !== undefined) return `use '${spelling}'`
   if (place === PLACES.chainedWrite && name === 'sublevel') return 'set it on each put() and del()'
-  if (ADVICE.has(name)) return ADVICE.get(name)
-  return place.names.has('gte') && RANGE_NAMES.has(normalize(name)) ? "use 'gte' and 'lt'" : otherwise
+  return ADVICE.get(name) ?? ADVICE.get(name.toLowerCase()) ?? (isRangeName(name, place) ? "use 'gte' and 'lt'" : otherwise)
 }
 
-module.exports = { PLACES, SETTINGS, isMisplaced, isLikelyMistake, mustNotIgnore, adviceOn }
+module.exports = { PLACES, SETTINGS, isMistake, adviceOn }

@@ -79,18 +79,9 @@ function toMoment (moment) {
   return { time, sequence: moment.sequence }
 }
 
-function toCodec (compression, checker) {
-  if (typeof compression === 'boolean') return compression ? undefined : 'none'
-  try {
-    native.checkOptions({ compression })
-    return compression
-  } catch {
-    return checker.ignoreValue('compression', compression, "a boolean or a codec, such as 'zstd'")
-  }
-}
-
-function toResources (resources, checker) {
-  return resources instanceof Resources ? resources[kNative] : checker.ignoreValue('resources', resources, 'an instance of Resources')
+function toResources (resources) {
+  if (resources == null || resources instanceof Resources) return resources?.[kNative]
+  throw invalidArgument("The option 'resources' must be an instance of Resources")
 }
 
 // Returns the key that an option or its file names, as the native module takes it.
@@ -101,30 +92,25 @@ function toArchiveKey (options, name) {
   throw invalidArgument(`Pass either the option '${name}' with a Buffer of 32 bytes, or '${name}File' with a path`)
 }
 
-// These options are as lenient as classic-level's: an unknown kind of value is ignored, and a size
-// loses its fraction.
-function fromClassicOptions (options, checker) {
-  const toNumber = name => ['number', 'bigint'].includes(typeof options[name])
-    ? options[name]
-    : checker.ignoreValue(name, options[name], 'a number')
-  const toSize = name => typeof options[name] === 'number'
-    ? BigInt.asUintN(64, BigInt(Number.isFinite(options[name]) ? Math.trunc(options[name]) : 0))
-    : toNumber(name)
+// As in classic-level, `compression` may be a boolean, and a size loses its fraction.
+function fromClassicOptions (options) {
+  const { compression, memoryBudgetBytes, memtableBytes, writeBufferSize, resources } = options
+  const toSize = size => typeof size === 'number' ? Math.trunc(size) : size
+  if (!['number', 'bigint'].includes(typeof (writeBufferSize ?? 0))) throw invalidArgument("The option 'writeBufferSize' must be a number")
   return {
     ...options,
-    compression: toCodec(options.compression, checker),
-    memoryBudgetBytes: toSize('memoryBudgetBytes'),
-    memtableBytes: options.memtableBytes ?? toSize('writeBufferSize'),
-    backgroundThreads: toNumber('backgroundThreads'),
-    resources: toResources(options.resources, checker)
+    compression: typeof compression === 'boolean' ? (compression ? undefined : 'none') : compression,
+    memoryBudgetBytes: toSize(memoryBudgetBytes),
+    memtableBytes: memtableBytes ?? toSize(writeBufferSize),
+    resources: toResources(resources)
   }
 }
 
-function toDatabaseOptions (location, given, checker) {
-  const options = fromClassicOptions(given, checker)
+function toDatabaseOptions (location, given) {
+  const options = fromClassicOptions(given)
   const { archive, at } = options
   for (const name of archive && options.reader ? [] : ['cacheDirectory', 'cacheBytes']) {
-    if (options[name] != null) checker.warnOrThrow(`The option '${name}' has no effect without 'archive' and 'reader': remove it`)
+    if (options[name] != null) throw invalidArgument(`The option '${name}' has no effect without 'archive' and 'reader': remove it`)
     options[name] = undefined
   }
   const needsArchive = native.checkOptions(options)

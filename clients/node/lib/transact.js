@@ -25,13 +25,11 @@ const COMMIT_HOLD_LIMIT = 1000
 const NO_KEYS = new KeySet()
 const EVERY_KEY = new KeySet([ALL_KEYS])
 
-// A generator is not iterated before the commit. After real work, it may be an ordinary result.
-function checkHasRun (value, state) {
-  if (!isGeneratorObject(value)) return
-  if (!state.isUsed) {
-    throw invalidArgument("The function of transact() has returned a generator instead of doing its work, so nothing was written: define it without '*'")
+// A generator is not iterated before the commit, which would then lack its writes.
+function checkHasRun (value) {
+  if (isGeneratorObject(value)) {
+    throw invalidArgument("The function of transact() has returned a generator instead of doing its work, so nothing was written: define it without '*', and return an array")
   }
-  process.emitWarning('The function of transact() has returned a generator, whose work is not part of the transaction: return an array', { code: 'FIRN_DEFERRED_WORK' })
 }
 
 // Resolves to the body's value, or to the error and the transaction's state.
@@ -42,7 +40,7 @@ async function attemptOnce (keyspace, body, attempt) {
   let hasRun = false
   try {
     const value = await body(transaction)
-    checkHasRun(value, state)
+    checkHasRun(value)
     hasRun = true
     await state.commit(attempt.sync, attempt.holds?.takeTurn)
     return { isCommitted: true, value }

@@ -19,7 +19,6 @@ class TransactionState {
   writtenRanges = []
   deletedKeys = new Set()
   hasCleared = false
-  isUsed = false // Whether a read or a write has been called.
   discardFailure // Why the reads from a mirror are not known to be current.
   #sync = false // Whether a write has asked for a sync.
   #database

@@ -37,7 +37,6 @@ class TransactionView {
 
   #options (options) {
     this[kState].checkOpen()
-    this[kState].isUsed = true
     checkNoOverrides(this.#level)
     if (options?.snapshot != null) {
       throw invalidArgument("The option 'snapshot' has no effect in a transaction, which has its own: remove it")

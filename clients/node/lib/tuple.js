@@ -1,8 +1,9 @@
 'use strict'
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keys that sort by their parts, with the bytes of firn/tuple_key.h. A number is always a double:
-// if whole ones were integers, 2 would sort before 1.5.
+// Keys that sort by their parts, with the bytes of firn/tuple_key.h. Other languages give 7 and 7.0
+// different bytes, and JavaScript cannot tell them apart. So the program chooses what its numbers are.
+// Taking only the whole ones for integers would make 2 sort before 1.5.
 
 const { invalidArgument } = require('./internal')
 
@@ -12,6 +13,9 @@ const ESCAPE = 0xff // Follows a zero byte within a text. No part starts with it
 
 // The last part of a range's upper bound.
 const AFTER_ALL = Symbol('afterAll')
+
+// For each decoded tuple, by index: its NaNs and whole doubles, whose values do not determine their bytes.
+const decodedDoubles = new WeakMap()
 
 const invert = bytes => bytes.map(byte => byte ^ 0xff)
 const flipSign = bytes => bytes.map((byte, i) => i === 0 ? byte ^ 0x80 : byte)
@@ -38,13 +42,35 @@ function encodeDouble (number) {
   return [DOUBLE, ...bytes[0] >= 0x80 ? invert(bytes) : flipSign(bytes)]
 }
 
-function encodePart (part) {
+// What a number is, for each encoding.
+const UNDECIDED = {
+  encode (number) {
+    if (!Number.isInteger(number)) return encodeDouble(number)
+    throw invalidArgument('A whole number in a tuple key could be an integer or a double, which are different keys: pass a bigint, or ' +
+      "use the keyEncoding 'tupleEncoding.integers' or 'tupleEncoding.doubles'. Keys that were stored from numbers have doubles")
+  },
+  fromInteger: integer => integer,
+  fromDouble: number => number
+}
+const DOUBLES = { ...UNDECIDED, encode: encodeDouble }
+const INTEGERS = {
+  encode (number) {
+    if (Number.isSafeInteger(number)) return encodeInteger(BigInt(number))
+    throw invalidArgument("With 'tupleEncoding.integers', each number of a tuple key must be a safe integer: pass a bigint, or use 'tupleEncoding.doubles'")
+  },
+  fromInteger: integer => Number.isSafeInteger(Number(integer)) ? Number(integer) : integer,
+  fromDouble () {
+    throw invalidArgument("The tuple key has a double, which 'tupleEncoding.integers' would take for an integer: read it with 'tupleEncoding.doubles'")
+  }
+}
+
+function encodePart (part, numbers) {
   if (part === null) return [NULL]
   if (part === AFTER_ALL) return [ESCAPE]
   if (part instanceof Uint8Array) return encodeBytes(BYTES, part)
   if (typeof part === 'string' && part.isWellFormed()) return encodeBytes(TEXT, Buffer.from(part))
   if (typeof part === 'bigint') return encodeInteger(part)
-  if (typeof part === 'number') return encodeDouble(part)
+  if (typeof part === 'number') return numbers.encode(part)
   if (typeof part === 'boolean') return [part ? TRUE : FALSE]
   throw invalidArgument('Each part of a tuple key must be null, a Uint8Array, a string of valid Unicode, a bigint, a number or a boolean')
 }
@@ -55,14 +81,27 @@ function checkParts (parts) {
 
 class TupleReader {
   #key
+  #numbers
   #next = 0
 
-  constructor (key) {
+  constructor (key, numbers) {
     this.#key = key
+    this.#numbers = numbers
   }
 
-  * parts () {
-    while (this.#next < this.#key.length) yield this.#readPart()
+  readParts () {
+    const parts = []
+    const doubles = []
+    while (this.#next < this.#key.length) {
+      const start = this.#next
+      const part = this.#readPart()
+      if (this.#key[start] === DOUBLE && (Number.isNaN(part) || (this.#numbers === UNDECIDED && Number.isInteger(part)))) {
+        doubles[parts.length] = { number: part, bytes: [...this.#key.subarray(start, this.#next)] }
+      }
+      parts.push(part)
+    }
+    if (doubles.length > 0) decodedDoubles.set(parts, doubles)
+    return parts
   }
 
   #readByte () {
@@ -80,8 +119,8 @@ class TupleReader {
     if (code === FALSE || code === TRUE) return code === TRUE
     if (code === BYTES) return this.#readBytes()
     if (code === TEXT) return this.#readText()
-    if (code === DOUBLE) return this.#readDouble()
-    if (Math.abs(code - ZERO) <= INTEGER_BYTES_MAX) return this.#readInteger(code - ZERO)
+    if (code === DOUBLE) return this.#numbers.fromDouble(this.#readDouble())
+    if (Math.abs(code - ZERO) <= INTEGER_BYTES_MAX) return this.#numbers.fromInteger(this.#readInteger(code - ZERO))
     throw invalidArgument(`The key is not a tuple: it has the type code 0x${code.toString(16)}`)
   }
 
@@ -112,19 +151,30 @@ class TupleReader {
   }
 }
 
-const tupleEncoding = {
-  name: 'firn-tuple',
+const newEncoding = (name, numbers) => ({
+  name,
   format: 'buffer',
   encode (parts) {
     checkParts(parts)
-    return Buffer.from(Array.from(parts, encodePart).flat())
+    const doubles = decodedDoubles.get(parts)
+    const isAsDecoded = (part, i) => doubles?.[i] !== undefined && Object.is(doubles[i].number, part)
+    return Buffer.from(Array.from(parts, (part, i) => isAsDecoded(part, i) ? doubles[i].bytes : encodePart(part, numbers)).flat())
   },
-  decode: key => [...new TupleReader(key).parts()]
+  decode: key => new TupleReader(key, numbers).readParts()
+})
+
+const tupleEncoding = {
+  ...newEncoding('firn-tuple', UNDECIDED),
+  integers: newEncoding('firn-tuple-integers', INTEGERS),
+  doubles: newEncoding('firn-tuple-doubles', DOUBLES)
 }
 
-function tupleRange (parts) {
+function tupleRange (parts, keyEncoding = tupleEncoding) {
   checkParts(parts)
-  return { gte: [...parts], lt: [...parts, AFTER_ALL], keyEncoding: tupleEncoding }
+  if (typeof keyEncoding?.encode !== 'function') throw invalidArgument('The second argument must be a tuple encoding')
+  const [gte, lt] = [[...parts], [...parts, AFTER_ALL]]
+  for (const bound of decodedDoubles.has(parts) ? [gte, lt] : []) decodedDoubles.set(bound, decodedDoubles.get(parts))
+  return { gte, lt, keyEncoding }
 }
 
 module.exports = { tupleEncoding, tupleRange }

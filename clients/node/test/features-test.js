@@ -1,8 +1,9 @@
 'use strict'
 
 const { randomBytes } = require('crypto')
+const { existsSync } = require('fs')
 const test = require('tape')
-const { FirnLevel, Resources, tupleEncoding } = require('..')
+const { FirnLevel, Resources, tupleEncoding, tupleRange } = require('..')
 const { testFeatures } = require('./features')
 const { newPath, newDatabase, failure, codeOf, contents } = require('./helpers')
 
@@ -60,7 +61,7 @@ test("a rotation adds or replaces an archive's key", async function (t) {
 })
 
 test('copies of a database that has a key warn of plaintext, or are refused', async function (t) {
-  const db = newDatabase(t, { archive: newPath(), archiveKey: randomBytes(32), strict: true })
+  const db = newDatabase(t, { archive: newPath(), archiveKey: randomBytes(32) })
   const warned = new Promise(resolve => process.once('warning', resolve))
   await db.checkpoint(newPath())
   t.is((await warned).code, 'FIRN_PLAINTEXT_COPY')
@@ -70,6 +71,42 @@ test('copies of a database that has a key warn of plaintext, or are refused', as
 test('malformed tuples are refused', async function (t) {
   for (const parts of ['a', [undefined], [[]], [2n ** 64n], ['\ud800']]) t.throws(() => tupleEncoding.encode(parts), /tuple/)
   for (const key of ['0261', '1601', '21', '61', '02fe00']) t.throws(() => tupleEncoding.decode(Buffer.from(key, 'hex')), /tuple/)
+})
+
+test('a strict database makes no plaintext copy of data that has a key', async function (t) {
+  const db = newDatabase(t, { archive: newPath(), archiveKey: randomBytes(32), strict: true })
+  for (const [method, path] of [['checkpoint', newPath()], ['backup', newPath()]]) {
+    t.match((await failure(db[method](path))).message, /not encrypted/)
+    t.notOk(existsSync(path))
+  }
+})
+
+test('a whole number in a tuple key needs a choice', async function (t) {
+  const { integers, doubles } = tupleEncoding
+  const db = newDatabase(t, { keyEncoding: tupleEncoding })
+  await db.put(['DE', 7n], 'integer')
+  for (const call of [() => db.put(['DE', 7], ''), () => db.get(['DE', -0]), () => db.keys(tupleRange(['DE', 7])).all()]) {
+    t.match((await failure(call)).message, /bigint.*integers.*doubles/)
+  }
+  t.same(await db.iterator(tupleRange(['DE', 7], integers)).all(), [[['DE', 7], 'integer']])
+  for (const number of [1.5, 2 ** 53, NaN]) t.throws(() => integers.encode([number]), /safe integer/)
+  await db.put(['DE', 7], 'double', { keyEncoding: doubles })
+  t.is(doubles.encode([7]).toString('hex'), '21c01c000000000000')
+  t.match((await failure(db.keys({ keyEncoding: integers }).all())).cause.message, /has a double/)
+  const keys = await db.keys().all()
+  t.same([keys, await db.getMany(keys)], [[['DE', 7n], ['DE', 7]], ['integer', 'double']])
+  t.same(await db.values(tupleRange(keys[1])).all(), ['double'])
+  keys[1][1] = 8
+  t.throws(() => tupleEncoding.encode(keys[1]), /whole number/)
+})
+
+test('a decoded tuple key is encoded to the same bytes', async function (t) {
+  const integers = ['14', '1507', '13f8', '1b1fffffffffffff', '1b20000000000001', '1cffffffffffffffff']
+  const doubles = ['21c01c000000000000', '21bff8000000000000', '217fffffffffffffff', '210007ffffffffffff', '21fff8000000000001']
+  for (const encoding of [tupleEncoding, tupleEncoding.doubles, tupleEncoding.integers]) {
+    const key = [...integers, ...encoding === tupleEncoding.integers ? [] : doubles].join('')
+    t.is(encoding.encode(encoding.decode(Buffer.from(key, 'hex'))).toString('hex'), key, encoding.name)
+  }
 })
 
 test('synced commits of transact run side by side, between the writes around them', async function (t) {

@@ -81,7 +81,7 @@ function testFeatures (open) {
   })
 
   test('tuple keys sort by their parts', async function (t) {
-    const level = (await open(t)).sublevel('a', { keyEncoding: tupleEncoding })
+    const level = (await open(t)).sublevel('a', { keyEncoding: tupleEncoding.doubles })
     const parts = [null, Buffer.from([0, 0xff]), '', '\0', 'é', -(2n ** 63n), -256n, 0n, 2n ** 64n - 1n, -Infinity, -0, 1.5, 2, false, true]
     const keys = [['k'], ...parts.map(part => ['k', part])]
     await level.batch([['j'], ['k\0'], ...keys].map(key => ({ type: 'put', key, value: '' })))

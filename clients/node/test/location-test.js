@@ -60,12 +60,26 @@ test('missing parents are created', async function (t) {
   t.is((await failure(open('a:b/c/db/SUPER/below'))).code, 'ENOTDIR')
 })
 
-test('a database that is already at a URL opens with a warning, unless it is strict', async function (t) {
+test('a database that is already at a URL opens only as a path', async function (t) {
   enterEmptyFolder(t)
   await open(`./${URL}`, { strict: true })
-  const [[warning]] = await Promise.all([once(process, 'warning'), open(URL)])
+  t.match((await failure(open(URL))).message, /existing local directory: put \.\//)
+})
+
+test("a database among a node's files opens with a warning, unless it is strict", async function (t) {
+  enterEmptyFolder(t)
+  await open('db')
+  fs.writeFileSync('db/IDENTITY', 'FIRNNODE')
+  const [[warning]] = await Promise.all([once(process, 'warning'), open('db')])
   t.is(warning.code, 'FIRN_AMBIGUOUS_LOCATION')
-  t.match((await failure(open(URL, { strict: true }))).message, /existing local directory/)
+  t.match((await failure(open('db', { strict: true }))).message, /among a node's files/)
+})
+
+test("nothing shows an archive's key", async function (t) {
+  const db = newDatabase(t, { archive: newPath(), archiveKey: Buffer.alloc(32, 0xab) })
+  const objects = [db, db.sublevel('a'), await db.keyspace('a'), await db.transaction(), db.snapshot(), db.iterator(), db.batch(),
+    await failure(db.open({ archiveKey: Buffer.alloc(32, 0xab).fill(0, 31) }))]
+  t.doesNotMatch(inspect(objects, { depth: 8, showHidden: true, getters: true }), /ab ab ab|171,\s+171/)
 })
 
 test('nothing shows the secret of a mistyped URL', async function (t) {

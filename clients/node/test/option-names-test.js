@@ -1,5 +1,5 @@
 'use strict'
-// Options that nothing would read get a warning, or are refused if the database is strict.
+// Mistaken options are refused. Other unknown ones get a warning, or are refused if the database is strict.
 
 const { once } = require('events')
 const test = require('tape')
@@ -58,17 +58,31 @@ test('with strict, each call refuses an unknown option by name', async function 
   t.same([await contents(db), await db.keyspaces()], [{}, ['a']])
 })
 
-test('with strict, mistakes are refused with advice, even if a hook could read them', async function (t) {
-  const db = newDatabase(t, { strict })
-  t.match(await messageOf(db.put('k', 'v', { ttl: 5 })), /'ttl' has no effect on put\(\): use 'expireAfter'/)
+test('mistakes are refused with advice, even if a hook could read them', async function (t) {
+  const db = newDatabase(t)
+  t.match(await messageOf(db.put('k', 'v', { ttl: 5 })), /'ttl' has no effect on put\(\): use 'expireAfter'.*'userlandOptions'/)
   t.match(await messageOf(db.clear({ prefix: 'a' })), /'prefix'.*use 'gte' and 'lt'/)
-  t.match(await messageOf(newDatabase(t, { strict, cacheBytes: 1 << 30 }).open()), /'cacheBytes' has no effect without/)
+  t.match(await messageOf(newDatabase(t, { cacheBytes: 1 << 30 }).open()), /'cacheBytes' has no effect without/)
   db.on('write', () => {})
   const users = await db.keyspace('users')
   const transaction = await db.transaction()
   for (const [call, message] of [
-    [() => newDatabase(t, { strict, read_only: true }).on('write', () => {}).open(), /'read_only'.*use 'readOnly'/],
-    [() => newDatabase(t, { strict, compression: 'snappy' }).open(), /'compression'.*a codec/],
+    [() => newDatabase(t, { read_only: true }).on('write', () => {}).open(), /'read_only'.*use 'readOnly'/],
+    [() => newDatabase(t, { readonly: true }).clear(), /'readonly'.*use 'readOnly'/],
+    [() => newDatabase(t, { expireAfter: 1 }).open(), /set it on a put/],
+    [() => newDatabase(t, { compression: 'snappy' }).open(), /'compression' must be/],
+    [() => newDatabase(t, { writeBufferSize: '1 GiB' }).open(), /'writeBufferSize' must be/],
+    [() => newDatabase(t, { resources: {} }).open(), /'resources' must be/],
+    [() => newDatabase(t, { strict: 'no' }), /'strict' must be/],
+    [() => db.keys({ prefix: 'a' }), /'prefix'.*use 'gte' and 'lt'/],
+    [() => users.values({ start: 'a', end: 'b' }), /'start'.*use 'gte' and 'lt'/],
+    [() => db.sublevel('a').iterator({ Reverse: true }), /use 'reverse'/],
+    [() => transaction.keys({ limit: '5' }), /'limit'.*an integer/],
+    [() => transaction.commit({ durability: 'disk' }), /use 'sync'/],
+    [() => db.transact(() => {}, true), /must be an object/],
+    [() => db.bulkLoad([], { TTL: 5 }), /use 'expireAfter'/],
+    [() => db.changesSince(0, { key_encoding: 'utf8' }), /use 'keyEncoding'/],
+    [() => FirnLevel.listArchive(newPath(), { archive_key: Buffer.alloc(32) }), /use 'archiveKey'/],
     [() => db.open({ readOnly: true }), /'readOnly'.*already open/],
     [() => db.clear({ limit: '5' }), /'limit'.*an integer/],
     [() => db.put('k', 'v', { expire_after: 1 }), /use 'expireAfter'/],
@@ -88,12 +102,6 @@ test('the options of classic-level, and unset ones, keep working', async functio
   await db.sublevel('a', options).open()
   for (const operation of OPERATIONS) await operation(db, { sync: true, fillCache: false, valueEncoding: 'utf8', colour: null })
   t.same(await db.keys({ highWaterMarkBytes: 1 }).all(), [])
-})
-
-test('a value that 0.3.0 ignores gets a warning', async function (t) {
-  const db = newDatabase(t, { memoryBudgetBytes: '1 GiB' })
-  const [[warning]] = await Promise.all([once(process, 'warning'), db.open()])
-  t.same([warning.code, /'memoryBudgetBytes'/.test(warning.message)], ['FIRN_IGNORED_OPTION', true])
 })
 
 test('hooks, listeners, plugins, subclasses and wrappers get their own options', async function (t) {
@@ -128,9 +136,9 @@ test('the operations of a write event can be written to another database', async
 })
 
 test("a listener does not excuse Firn's own options in the wrong place", async function (t) {
-  const db = newDatabase(t, { strict }).on('write', () => {})
+  const db = newDatabase(t).on('write', () => {})
   await db.open()
-  const misplaced = { durability: 'disk', reader: true, archive: 'a', inMemory: true, read_only: true, at: { sequence: 1 } }
+  const misplaced = { ttl: 5, transaction: 17, durability: 'disk', reader: true, archive: 'a', inMemory: true, read_only: true, at: { sequence: 1 } }
   for (const [name, value] of Object.entries(misplaced)) {
     const calls = [...OPERATIONS, (db, options) => db.keyspace('a', options), (db, options) => db.sublevel('a', options)]
     for (const call of calls) t.match(await messageOf(() => call(db, { [name]: value })), new RegExp(`'${name}' has no effect`))
@@ -138,14 +146,13 @@ test("a listener does not excuse Firn's own options in the wrong place", async f
   await newDatabase(t, { strict, userlandOptions: ['archive'] }).put('k', 'v', { archive: true })
 })
 
-test('an option that is probably meant for Firn gets one warning', async function (t) {
+test("a sublevel warns of classic-level's tuning options", async function (t) {
   const db = newDatabase(t).on('write', () => {})
   t.same(await warningsOf(async () => {
-    for (const key of ['a', 'b']) await db.put(key, '', { ttl: 1, tenant: 'a', at: 5 })
-    await db.keys({ prefix: 'a' }).all()
+    await db.put('k', '', { tenant: 'a', at: 5 })
     await db.sublevel('a', { compression: false, writeBufferSize: 1, cacheSize: 1 }).open()
     await newDatabase(t, { userlandOptions: ['ttl'] }).put('k', '', { ttl: 1 })
-  }), ['ttl', 'prefix', 'compression', 'writeBufferSize'])
+  }), ['compression', 'writeBufferSize'])
 })
 
 test('with strict, a method without options refuses them', async function (t) {
@@ -158,18 +165,18 @@ test('with strict, a method without options refuses them', async function (t) {
   }
 })
 
-test('opening an open database reports the options that are not in effect', async function (t) {
+test('opening an open database refuses the options that are not in effect', async function (t) {
   const db = newDatabase(t, { compression: 'zstd' })
   await db.open()
-  t.same(await warningsOf(() => db.open({ readOnly: true })), ['readOnly'])
-  t.same(await warningsOf(() => db.open({ compression: 'zstd', createIfMissing: false, durability: 'disk' })), ['durability'])
+  t.match(await messageOf(db.open({ readOnly: true })), /'readOnly'/)
+  t.match(await messageOf(db.open({ compression: 'zstd', createIfMissing: false, durability: 'disk' })), /'durability'/)
   await db.close()
   t.same(await warningsOf(() => Promise.all([db.open({ readOnly: true }), db.open({ readOnly: true })])), [])
   t.is((await failure(db.put('k', 'v'))).code, 'LEVEL_READONLY')
 })
 
-test('an option without effect gets one warning, and the call goes on', async function (t) {
-  const options = { updatedAt: 5, ttl: 5, transaction: 17, memoryBudgetBytes: 1, at: { time: 1 } }
+test('an unknown option gets one warning, and the call goes on', async function (t) {
+  const options = { updatedAt: 5, at: 5 }
   for (const operation of OPERATIONS) {
     const db = newDatabase(t, { inMemory: true })
     const levels = [db, await db.keyspace('a'), db]
@@ -181,31 +188,30 @@ test('an option without effect gets one warning, and the call goes on', async fu
 })
 
 test("an application's configuration works for every call", async function (t) {
-  const config = { location: newPath(), archive: newPath(), cacheDirectory: false, valueEncoding: 'json', strict: 'no' }
+  const config = { location: newPath(), archive: newPath(), durability: 'disk', strict: false }
   const warned = await warningsOf(async () => {
     const db = new FirnLevel(config.location, config)
-    await db.sublevel('users', config).put('k', [1], config)
-    await (await db.keyspace('users', config)).transact(transaction => transaction.put('k', [2], config), config)
+    await db.sublevel('users', config).put('k', '1', config)
+    await (await db.keyspace('users', config)).transact(transaction => transaction.put('k', '2', config), config)
     db.setScrub(config)
     await db.syncArchive(config)
-    await FirnLevel.restore(await db.backup(newPath(), config), newPath(), config)
-    t.same(await contents(db), { '!users!k': [1] })
+    await db.backup(newPath(), config)
+    t.same(await contents(db), { '!users!k': '1' })
     await db.close()
     t.same((await FirnLevel.verifyArchive(config.archive, config)).damage, [])
-    t.is((await Promise.all([config.archive].map(FirnLevel.listArchive))).length, 1)
   })
-  for (const name of ['location', 'cacheDirectory', 'strict']) t.ok(warned.includes(name), name)
+  t.same([...new Set(warned)], ['location'])
 })
 
 test('a warning names the cause and both switches', async function (t) {
-  const [[warning]] = await Promise.all([once(process, 'warning'), newDatabase(t).put('k', 'v', { ttl: 1 })])
-  t.match(warning.message, /'ttl' has no effect on put\(\): use 'expireAfter'.*'userlandOptions'.*'strict: true'/)
+  const [[warning]] = await Promise.all([once(process, 'warning'), newDatabase(t).put('k', 'v', { colour: 1 })])
+  t.match(warning.message, /'colour' has no effect on put\(\): remove it.*'userlandOptions'.*'strict: true'/)
 })
 
 test('records with ever new properties neither flood the log nor hide a mistake', async function (t) {
   const records = Array.from({ length: 100 }, (_, i) => ({ type: 'del', key: 'k', [i < 99 ? `day${i}` : 'ttl']: 1 }))
-  const warned = await warningsOf(() => newDatabase(t).batch(records))
-  t.same([warned.length, warned.at(-1)], [33, 'ttl'])
+  const warned = await warningsOf(async () => t.match(await messageOf(newDatabase(t).batch(records)), /'ttl'/))
+  t.is(warned.length, 32)
 })
 
 test('open() can make a database strict', async function (t) {
@@ -220,7 +226,7 @@ test('clear() refuses a range that it would ignore, even with a listener', async
   const db = newDatabase(t).on('write', () => {})
   for (const level of [db, db.sublevel('a').sublevel('b'), await db.keyspace('a')]) {
     await level.batch(['a', 'b', 'c'].map(key => ({ type: 'put', key, value: '' })))
-    await warningsOf(() => level.clear({ prefix: 'b', gte: 'b', lt: 'c' }))
+    await level.clear({ gte: 'b', lt: 'c' })
     for (const options of [{ prefix: 'a' }, { prefix: 'a', gte: 'a' }, { start: 'c' }, { gt: '', end: 'b' }, { GTE: 'c' }]) {
       t.match(await messageOf(level.clear(options)), /has no effect on clear\(\): use 'gte'/, JSON.stringify(options))
       t.match(await messageOf(db.transact(transaction => transaction.keyspace(level).clear(options))), /has no effect on clear/)
@@ -262,7 +268,7 @@ test('clear() does not delete everything beside an argument that it would ignore
       await level().put('k', '')
       await warningsOf(() => level().clear({ before: 'b', lt: 'b' }))
       for (const argument of refused) {
-        t.match(await messageOf(level().clear(argument)), /would delete every key/)
+        t.match(await messageOf(level().clear(argument)), /would delete every key|'limit' must be/)
         t.is((await failure(db.transact(transaction => transaction.keyspace(level()).clear(argument)))).code, 'FIRN_INVALID_ARGUMENT')
       }
       t.ok(await level().has('k'))

@@ -13,7 +13,7 @@ test.onFinish(() => fs.rmSync(folder, { recursive: true }))
 const read = file => fs.readFileSync(path.join(process.env.FIRN_SOURCE ?? path.join(__dirname, '../../..'), file), 'utf8')
 const ROWS = read('tests/compat/options.golden').split('----')[1].trim().split('\n').map(line => line.split(' '))
 const VALUE_OF = { boolean: text => text === 'true', enum: String, string: String }
-const LENIENT = ['createIfMissing', 'errorIfExists', 'compression', 'memoryBudgetBytes', 'backgroundThreads']
+const LENIENT = ['createIfMissing', 'errorIfExists'] // abstract-level makes them booleans.
 const archive = path.join(folder, 'store')
 const WAYS = {
   all: ['plain', { inMemory: true }],
@@ -54,8 +54,8 @@ test('index.d.ts declares each option', async function (t) {
   t.same(missing, ['createIfMissing', 'errorIfExists'], 'abstract-level declares these')
 })
 
-test('the options of classic-level stay lenient', async function (t) {
-  t.is(await open('all', { memoryBudgetBytes: 1e9 / 3, writeBufferSize: '1', compression: 'snappy', cacheSize: 1 }), '')
+test('a size loses its fraction, as in classic-level', async function (t) {
+  t.is(await open('all', { memoryBudgetBytes: 1e9 / 3, cacheSize: 1 }), '')
   t.match(await open('all', { writeBufferSize: 5.5 }), /memtable_bytes is 5,/)
 })
 

@@ -90,6 +90,6 @@ test('Python reads what Node.js wrote', { skip }, async function (t) {
 })
 
 test('tuple keys have the same bytes in Python', { skip }, async function (t) {
-  const key = tupleEncoding.encode([null, true, false, 'é\0', Buffer.from([0]), 0n, -256n, 2n ** 64n - 1n, -3.5, 2])
+  const key = tupleEncoding.doubles.encode([null, true, false, 'é\0', Buffer.from([0]), 0n, -256n, 2n ** 64n - 1n, -3.5, 2])
   t.is(key.toString('hex'), await python('import firn; print(firn.tuple_key(None, True, False, "é\\0", bytes(1), 0, -256, 2**64 - 1, -3.5, 2.0).hex())'))
 })

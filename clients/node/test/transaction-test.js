@@ -1,6 +1,5 @@
 'use strict'
 
-const { once } = require('events')
 const test = require('tape')
 const { newDatabase, failure, codeOf, contents, expiry } = require('./helpers')
 
@@ -198,16 +197,16 @@ test('close ends a hold whose body never returns', async function (t) {
   t.is(await db.get('k'), 'held')
 })
 
-test('transact refuses a body that has not run, and warns of one that has left work', async function (t) {
+test('transact refuses a body that has not run, or has left work', async function (t) {
   const db = newDatabase(t)
   function * pay (transaction) { yield transaction.put('paid', '') }
   async function * payLater (transaction) { yield transaction.put('paid', '') }
   for (const body of [pay, payLater, pay.bind(null), async transaction => payLater(transaction.keyspace(db))]) {
     t.is(await codeOf(db.transact(body)), 'FIRN_INVALID_ARGUMENT')
   }
-  const [[warning]] = await Promise.all([once(process, 'warning'), db.transact(async (transaction) => {
+  const code = await codeOf(db.transact(async (transaction) => {
     await transaction.put('ordered', '')
     return pay(transaction)
-  })])
-  t.same([warning.code, await contents(db)], ['FIRN_DEFERRED_WORK', { ordered: '' }])
+  }))
+  t.same([code, await contents(db)], ['FIRN_INVALID_ARGUMENT', {}])
 })

@@ -92,11 +92,11 @@ export const writeAll = <K, V> (db: FirnLevel<K, V>, operations: Array<firn.Batc
 
 export async function features () {
   const resources = new firn.Resources({ memoryBudgetBytes: 1 << 28 })
-  const db = new FirnLevel<firn.Tuple, string>('db', { resources, keyEncoding: firn.tupleEncoding })
+  const db = new FirnLevel<firn.Tuple, string>('db', { resources, keyEncoding: firn.tupleEncoding.integers })
   await db.batch([{ type: 'add', key: ['a', 1], value: 1 }, { type: 'del', key: [null] }])
   await db.batch().add(['a'], 1).append(['b'], 'x', { expireAfter: 1 }).write()
   await db.transact(transaction => transaction.add(['a'], 1))
-  await db.bulkLoad(db.iterator({ ...firn.tupleRange(['a']), expiry: true }))
+  await db.bulkLoad(db.iterator({ ...firn.tupleRange(['a'], firn.tupleEncoding.integers), expiry: true }))
   await db.bulkLoad([[['a'], 'b']])
   for await (const [, , expires] of db.sublevel('a').iterator({ expiry: true })) expires?.getTime()
   for await (const change of db.changesSince(await db.snapshot().sequence())) {

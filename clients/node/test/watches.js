@@ -25,7 +25,7 @@ function testWatches (open, locationOf) {
   test('a stream has the keys of its level and prefix, in the encodings of that level', async function (t) {
     const db = await open(t, RETAINED)
     const orders = await db.keyspace('orders', { valueEncoding: 'json' })
-    const nested = orders.sublevel('a').sublevel('b', { keyEncoding: tupleEncoding })
+    const nested = orders.sublevel('a').sublevel('b', { keyEncoding: tupleEncoding.integers })
     const start = await sequenceOf(db)
     await db.batch([['eu/0', 'x', db], ['eu/1', 1, orders], ['us/2', 2, orders], [['eu', 3], 'y', nested], [['eur'], 'z', nested]]
       .map(([key, value, sublevel]) => ({ type: 'put', key, value, sublevel })))
