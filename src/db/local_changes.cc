@@ -76,8 +76,8 @@ class LocalChanges final : public internal::ChangeReader {
         signal().Raise();
       }
     }
-    if (const auto view = engine_->CurrentViewReference(); view->unrecovered_writes != nullptr) {
-      return view->unrecovered_writes->error;
+    if (const auto view = engine_->CurrentViewReference(); view->follow_error != nullptr) {
+      return *view->follow_error;
     }
     return std::optional<Change>();
   }

@@ -331,8 +331,9 @@ class Opener {
   Result<void> ReplayAroundDamage() {
     BeginReplay();
     OriginalFiles originals(setup_.environment.files);
-    const LogReceiver receiver{
-        .apply = [this](const LogRecord& record) { return Replay(record.first, record.payload); }};
+    const LogReceiver receiver = [this](const LogRecord& record) {
+      return Replay(record.first, record.payload);
+    };
     FIRN_TRY_ASSIGN(
         const SalvagedLog log,
         SalvageLog(originals, setup_.directory,

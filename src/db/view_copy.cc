@@ -55,8 +55,8 @@ Result<VersionEdit> WriteMemtableCopy(const Memtable& memtable, SequenceNumber l
 Result<ViewCopy> CopyView(const Engine& engine, std::chrono::seconds change_retention) {
   const EngineState& state = engine.core().state;
   const std::shared_ptr<const View> view = state.view();
-  if (view->unrecovered_writes != nullptr) {
-    return view->unrecovered_writes->error;
+  if (view->follow_error != nullptr) {
+    return *view->follow_error;
   }
   ViewCopy copy{.memory = std::make_shared<VolatileFileSystem>(),
                 .directory = "copy",

@@ -189,11 +189,7 @@ class LogSalvage {
     }
     gap_.reset();
     next_sequence_ = std::max(next_sequence_.value_or(0), first + writes);
-    if (receiver_.behind_gap && !log_.gaps.empty()) {
-      receiver_.behind_gap(payload);
-      return {};
-    }
-    return receiver_.apply({.place = {}, .first = header.first, .payload = payload});
+    return receiver_({.place = {}, .first = header.first, .payload = payload});
   }
 
   // Skips a corrupt record or garbage. Returns the offset of the next record, or `limit`.
@@ -215,12 +211,6 @@ class LogSalvage {
     }
     OpenGap({link.number, offset}, record.header_ok ? "record checksum does not match"
                                                     : "record header checksum does not match");
-    if (receiver_.behind_gap) {
-      const std::uint64_t begin = offset + kRecordHeaderBytes;
-      const std::uint64_t end = std::clamp(next, begin, begin + record.header.length);
-      FIRN_TRY_ASSIGN(const std::string_view payload, link.reader->View(begin, end - begin));
-      receiver_.behind_gap(payload);
-    }
     return next;
   }
 

@@ -39,13 +39,8 @@ struct LogSalvageRange {
   std::optional<SequenceNumber> in_tables;
 };
 
-struct LogReceiver {
-  // Receives every verified record, in sequence order. An error aborts the salvage.
-  std::function<Result<void>(const LogRecord&)> apply;
-  // If set, receives all payloads from the first gap on, including corrupt ones, unmodified.
-  // `apply` then gets only the records before the gap, which form a consistent past state.
-  std::function<void(std::string_view payload)> behind_gap = nullptr;
-};
+// Receives every verified record, in sequence order. An error aborts the salvage.
+using LogReceiver = std::function<Result<void>(const LogRecord&)>;
 
 struct SalvagedLog {
   std::vector<LogGap> gaps;

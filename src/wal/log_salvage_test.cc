@@ -26,7 +26,6 @@ std::string BatchOf(std::uint64_t write) {
 
 struct Salvaged {
   std::vector<std::uint64_t> writes;
-  std::uint64_t behind = 0;  // Payloads from the first gap on.
   SalvagedLog log;
 
   // Returns nullopt if any gap has an unknown size.
@@ -61,32 +60,27 @@ class Salvage : public ::testing::Test {
     }
   }
 
-  static Salvaged Read(FileSystem& files, bool up_to_gap = false) {
+  static Salvaged Read(FileSystem& files) {
     Salvaged salvaged;
-    LogReceiver receiver{.apply = [&](const LogRecord& record) -> Result<void> {
+    const LogReceiver receiver = [&](const LogRecord& record) -> Result<void> {
       EXPECT_EQ(record.payload, BatchOf(record.first.value));
       EXPECT_TRUE(salvaged.writes.empty() || salvaged.writes.back() < record.first.value);
       salvaged.writes.push_back(record.first.value);
       return {};
-    }};
-    if (up_to_gap) {
-      receiver.behind_gap = [&](std::string_view) { ++salvaged.behind; };
-    }
+    };
     auto log = SalvageLog(files, "/db", {.min_live = {1}, .in_tables = {{0}}}, receiver);
     EXPECT_TRUE(log.has_value()) << log.error().Describe();
     salvaged.log = *std::move(log);
     return salvaged;
   }
 
-  // Checks that each write is recovered or reported lost, with no holes before the first gap.
+  // Checks that each write is recovered or reported lost, with no holes unless there is a gap.
   void Check(MemoryFileSystem& files, std::uint64_t missing_max) {
     const Salvaged all = Read(files);
     EXPECT_GE(all.writes.size() + missing_max, kWrites);
-    const Salvaged prefix = Read(files, true);
-    std::vector<std::uint64_t> expected(prefix.writes.size());
+    std::vector<std::uint64_t> expected(all.writes.size());
     std::iota(expected.begin(), expected.end(), 1);
-    EXPECT_EQ(prefix.writes, expected);
-    EXPECT_GE(prefix.behind + expected.size(), all.writes.size());
+    EXPECT_TRUE(!all.log.gaps.empty() || all.writes == expected);
     // A log that replays without repair may have lost a tail that no intact record refers to.
     if (const auto replayed = Replay(files, "/db")) {
       EXPECT_EQ(replayed->records.size(), expected.size());
@@ -96,7 +90,7 @@ class Salvage : public ::testing::Test {
     const std::uint64_t known = all.writes.size() + all.missing().value_or(0);
     EXPECT_LE(known, kWrites);
     EXPECT_TRUE(known == kWrites || !all.missing()) << known;
-    EXPECT_TRUE(!prefix.log.gaps.empty() || expected.size() == kWrites);
+    EXPECT_TRUE(!all.log.gaps.empty() || expected.size() == kWrites);
   }
 
   std::shared_ptr<MemoryFileSystem> files_ = std::make_shared<MemoryFileSystem>();
@@ -199,11 +193,11 @@ TEST(SalvageAfterARecovery, DoesNotReviveDroppedRecords) {
   std::vector<std::uint64_t> sequences;
   std::string last;
   const auto salvaged = SalvageLog(*files, "/db", {.min_live = {1}, .in_tables = {{0}}},
-                                   {.apply = [&](const LogRecord& record) -> Result<void> {
+                                   [&](const LogRecord& record) -> Result<void> {
                                      sequences.push_back(record.first.value);
                                      last = record.payload;
                                      return {};
-                                   }});
+                                   });
   ASSERT_TRUE(salvaged.has_value()) << salvaged.error().Describe();
   EXPECT_EQ(sequences.size(), 11u);
   EXPECT_EQ(last, other);

@@ -15,7 +15,7 @@ import links
 
 # Former private names, and the terms of the field that replace them.
 GLOSSARY = {
-    "Catalog": "VersionSet", "NotShown": "UnrecoveredWrites", "EmptyRanges": "TombstoneSkipCache",
+    "Catalog": "VersionSet", "EmptyRanges": "TombstoneSkipCache",
     "PatientFile": "ZeroFillingFile", "ReadScope": "ReadContext", "OperandFold": "MergeHelper",
     "PickForgotten": "PickDeleteOnlyCompaction", "half_is_over": "half_expired_at",
     "clean_up_to": "range_deletes_applied_to", "seen_from": "visible_sequence",

@@ -112,14 +112,11 @@ class DatabaseIterator final : public IteratorHandle {
   }
   std::optional<UnixTime> expires() const { return has_own_value_ ? own_expiry_ : std::nullopt; }
   SequenceNumber sequence() const { return merge_->sequence(); }
-  // A finished scan is complete, unless newer writes are known to be lost.
   Result<void> status() const {
     if (!usable_) {
       return usable_;
     }
-    Result<void> status = merge_->status();
-    const auto& unrecovered_writes = setup_->hold.view->unrecovered_writes;
-    return status && !valid() && unrecovered_writes != nullptr ? unrecovered_writes->error : status;
+    return merge_->status();
   }
   // Tombstone steps beyond kShortWalk. Tests measure this instead of time.
   std::uint64_t long_walk_steps() const { return long_walk_steps_; }

@@ -63,8 +63,8 @@ Result<Found> PointRead::FindIn(const Place& place, ReadContext& read_context) c
 
 Result<Found> PointRead::Find(ReadContext& read_context, ReadTrace& trace) const {
   trace.source = ReadTrace::kMemtable;
-  if (view_.unrecovered_writes != nullptr) [[unlikely]] {
-    return view_.unrecovered_writes->error;
+  if (view_.follow_error != nullptr) [[unlikely]] {
+    return *view_.follow_error;
   }
   if (Found found = view_.active->Find(lookup_)) {
     return found;

@@ -292,8 +292,8 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
   if (view != nullptr) {
     hold.view = std::move(view);
   }
-  if (usable && hold.view->unrecovered_writes != nullptr) [[unlikely]] {
-    usable = hold.view->unrecovered_writes->error;
+  if (usable && hold.view->follow_error != nullptr) [[unlikely]] {
+    usable = *hold.view->follow_error;
   }
   // Checked after choosing the sequence, so a keyspace created later is invisible anyway.
   if (scope == ScanScope::kAllButKeyspaces && !expects_keyspaces_.load(std::memory_order_acquire)) {

@@ -641,7 +641,7 @@ class Repairer {
   bool HasRecordsAfterTail(WalNumber min_live) const {
     const Result<SalvagedLog> log =
         SalvageLog(*original_, request_.from, {.min_live = min_live, .in_tables = {}},
-                   {.apply = [](const LogRecord&) { return Result<void>(); }});
+                   [](const LogRecord&) { return Result<void>(); });
     return log && std::ranges::any_of(log->gaps,
                                       [](const LogGap& gap) { return gap.writes.value_or(0) > 0; });
   }
@@ -668,7 +668,7 @@ class Repairer {
           .min_live = min_live,
           .in_tables = known_.is_certain ? std::optional(in_tables) : std::nullopt};
       FIRN_TRY_ASSIGN(SalvagedLog log,
-                      SalvageLog(*original_, request_.from, range, {.apply = add}));
+                      SalvageLog(*original_, request_.from, range, add));
       gaps = std::move(log.gaps);
       if (gaps.empty() && !replayed) {
         report_.notes.push_back(replayed.error().context + "; no data is lost");

@@ -37,8 +37,8 @@ Result<void> CheckReferences(const Version& version, const BlobFile& blob) {
 }  // namespace
 
 Result<std::uint64_t> VerifyTables(const EngineState& state) {
-  if (const auto unrecovered_writes = state.view()->unrecovered_writes) {
-    return unrecovered_writes->error;
+  if (const auto follow_error = state.view()->follow_error) {
+    return *follow_error;
   }
   const std::shared_ptr<const Version> version = state.view()->version;
   const TableList files = version->AllFiles();

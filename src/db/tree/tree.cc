@@ -240,8 +240,7 @@ void Tree::Replace(std::shared_ptr<const Version> version, std::vector<FrozenMem
 
 void Tree::SetFollowError(const std::optional<Error>& error) {
   view_->Change([&](View& view) {
-    view.unrecovered_writes =
-        error ? std::make_shared<UnrecoveredWrites>(UnrecoveredWrites{.error = *error}) : nullptr;
+    view.follow_error = error ? std::make_shared<const Error>(*error) : nullptr;
   });
 }
 

@@ -38,10 +38,6 @@ Error BelongsToParent() {
           "afterwards"};
 }
 
-[[gnu::cold, gnu::noinline]] bool UnrecoveredWrites::Has(const Lookup& lookup) const {
-  return keys.contains(lookup.hash) || ranges.Newest(lookup.key, kSequenceMax).value > 0;
-}
-
 StoreContents ContentsOf(const View& view) {
   StoreContents store{*view.version, view.active->data_bytes(), view.active->entry_count()};
   for (const FrozenMemtable& frozen : view.frozen_newest_first) {

@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <unordered_set>
 #include <vector>
 
 #include "base/fork.h"
@@ -39,16 +38,6 @@ struct FrozenMemtable {
   AppliedPoint applied;          // The replica's applied point when it was frozen.
 };
 
-// Writes that a read-only open could not recover from a damaged log. They are newer than the View,
-// so reads of the keys known to be affected fail with `error`.
-struct UnrecoveredWrites {
-  Error error;
-  std::unordered_set<std::uint64_t> keys{};  // Key hashes.
-  RangeSet ranges{};                         // Range deletions.
-
-  bool Has(const Lookup& lookup) const;
-};
-
 struct View final : ReadOwner {
   // The cache may grow once the memtables are freed. Declared first, so that it is destroyed last.
   WakeOnDestruction housekeeping;
@@ -58,7 +47,8 @@ struct View final : ReadOwner {
   // Versions hidden from readers at or above this sequence may be gone. A reader without a snapshot
   // that chose an older sequence takes this one (docs/internals/invariants.md I-E2).
   SequenceNumber oldest_readable;
-  std::shared_ptr<const UnrecoveredWrites> unrecovered_writes;  // Usually null.
+  // Set while a reader cannot follow its writer. Every read of this View fails with it.
+  std::shared_ptr<const Error> follow_error;
   // Shared by all Views between two bulk loads.
   std::shared_ptr<TombstoneSkipCache> skip_cache = std::make_shared<TombstoneSkipCache>();
   // Shared by all Views of a database until level 0 moves down. No compaction can help an iterator
