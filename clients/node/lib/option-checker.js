@@ -166,7 +166,7 @@ class OptionChecker {
   checkSettingsInEffect (given, inEffect) {
     const readOnly = Boolean(inEffect.readOnly || inEffect.reader || inEffect.at)
     for (const name of SETTINGS) {
-      if (given[name] == null || isDeepStrictEqual(given[name], inEffect[name])) continue
+      if (given[name] == null || isDeepStrictEqual(given[name], inEffect[name]) || this.#isInEffect(name, given[name])) continue
       if (name === 'readOnly' && given.readOnly === readOnly) continue
       throw invalidArgument(`The option '${name}' has no effect on a database that is already open: close it first`)
     }

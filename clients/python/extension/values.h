@@ -34,23 +34,23 @@ inline py::object BytesOrNone(std::optional<std::string_view> text) {
   return text ? py::object(BytesOf(*text)) : py::none();
 }
 
-inline bool IsViewOfBytes(PyObject* object) {
+// "B" counts only in a memoryview, because a single time of NumPy exports an array of bytes.
+inline bool IsArrayOfNumbers(PyObject* buffer) {
   Py_buffer view{};
-  if (PyMemoryView_Check(object) == 0) {
-    return false;
-  }
-  if (PyObject_GetBuffer(object, &view, PyBUF_FULL_RO) != 0) {
+  if (SurviveExit([&] { return PyObject_GetBuffer(buffer, &view, PyBUF_FULL_RO); }) != 0) {
     throw py::error_already_set();
   }
-  const bool has_bytes = view.ndim > 0 && std::string_view(view.format) == "B";
+  const std::string_view format = view.format != nullptr ? view.format : "B";
+  const std::string_view codes = PyMemoryView_Check(buffer) != 0 ? "BbhHiIlLqQefd" : "bhHiIlLqQefd";
+  const bool has_numbers = view.ndim > 0 && format.size() == 1 && codes.contains(format.front());
   PyBuffer_Release(&view);
-  return has_bytes;
+  return has_numbers;
 }
 
 // Returns a bytes object. firn/buffers.py decides on all but the usual buffers, and may refuse
 // them.
 inline py::object CopyBuffer(const py::handle& buffer) {
-  if (PyByteArray_CheckExact(buffer.ptr()) != 0 || IsViewOfBytes(buffer.ptr())) {
+  if (PyByteArray_CheckExact(buffer.ptr()) != 0 || IsArrayOfNumbers(buffer.ptr())) {
     return CallPython(PyBytes_FromObject, buffer.ptr());
   }
   return Call(py::module_::import("firn.buffers").attr("bytes_of_buffer"), buffer);
