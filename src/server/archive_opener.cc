@@ -132,7 +132,9 @@ Result<std::shared_ptr<MemberArchive>> OpenMemberArchive(
                       .backlog_bytes_max = archive.backlog_bytes,
                       .close_timeout = kArchiveCloseTimeout},
           .open_store = open_store,
-          .notify = LogArchiveNotice},
+          .notify = LogArchiveNotice,
+          .retention_choice =
+              archive.is_retention_named ? RetentionChoice::kChosen : RetentionChoice::kUnknown},
       protect);
 }
 

@@ -109,8 +109,7 @@ Result<void> Archiver::OnStart(Start start) {
                           .state = state,
                           .opened_at = state_.scheduler().clock().ExactUnixNow(),
                           .retention = archive.options.retention,
-                          .retention_choice = state_.setup.is_replica() ? RetentionChoice::kChosen
-                                                                        : archive.retention_choice,
+                          .retention_choice = archive.retention_choice,
                           .takes_over = state_.setup.takes_over,
                           .is_replacement = state_.setup.is_restored && state_.setup.has_wal,
                           .is_replica = state_.setup.is_replica(),

@@ -36,6 +36,7 @@ struct ArchiveConfig {
   std::string url;       // Empty disables the archive.
   std::string key_file;  // Empty disables encryption.
   std::chrono::milliseconds retention{std::chrono::days(7)};
+  bool is_retention_named = false;  // The default never shortens the history of an archive.
   std::chrono::milliseconds interval{1'000};
   std::size_t backlog_bytes = std::size_t{1} << 30;
   std::size_t local_bytes = 0;  // 0 keeps all tables on the disk.

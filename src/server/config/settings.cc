@@ -402,7 +402,8 @@ std::span<const Setting> Settings() {
              "Encrypt the archive with the key in this file; give all members the same key",
              &Config::archive, &ArchiveConfig::key_file),
       Define("archive-retention", kPeriod,
-             "How far back a restore can go, such as 36h or 30d; older history is deleted",
+             "How far back a restore can go, such as 36h or 30d; older history is deleted, but the "
+             "default keeps an archive's longer retention",
              &Config::archive, &ArchiveConfig::retention),
       Define("archive-interval", kDuration,
              "Maximum delay before a write's upload starts; each interval with writes costs one "
