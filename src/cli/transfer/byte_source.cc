@@ -208,24 +208,6 @@ const Magic* FindMagic(std::span<const Magic> known, std::string_view start) {
   return found == known.end() ? nullptr : &*found;
 }
 
-// Leaves out the marks that the converter understands, or rejects by itself.
-std::vector<std::string> MisreadMarks(const std::string& encoding) {
-  std::vector<std::string> misread;
-  for (const ByteOrderMark& mark : kByteOrderMarks) {
-    // A decoder for "UTF-16" keeps the byte order of its first input, even after a reset.
-    std::optional<TextDecoder> decoder = TextDecoder::Open(encoding);
-    std::string_view bytes = mark.bytes;
-    std::string text(4 * bytes.size(), '\0');
-    std::span<char> rest(text);
-    const bool is_valid = decoder && decoder->Convert(bytes, rest);
-    text.resize(text.size() - rest.size());
-    if (is_valid && !text.empty() && !text.starts_with(kByteOrderMark)) {
-      misread.push_back(std::move(text));
-    }
-  }
-  return misread;
-}
-
 }  // namespace
 
 Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes) {
@@ -243,23 +225,20 @@ Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes) {
   return source;
 }
 
-Result<Utf8Source> AsUtf8(ByteSource source, const std::string& encoding) {
+Result<ByteSource> AsUtf8(ByteSource source, const std::string& encoding) {
   FIRN_TRY_ASSIGN(const std::string magic, ReadMagic(source));
   const ByteOrderMark mark = ByteOrderMarkOf(magic);
-  const bool is_marked = !mark.bytes.empty();
   source = AfterMagic(magic, mark.bytes.size(), std::move(source));
-  const std::string from = is_marked ? mark.encoding : encoding;
+  const std::string from = mark.bytes.empty() ? encoding : mark.encoding;
   if (from.empty()) {
-    return Utf8Source{std::move(source), is_marked, {"\xff\xfe", "\xfe\xff"}};
+    return source;
   }
   std::optional<TextDecoder> decoder = TextDecoder::Open(from);
   if (!decoder) {
     return BadInput("unknown encoding " + Quoted(from) +
                     ": use a name such as windows-1252, iso-8859-2, cp932 or gb18030");
   }
-  return Utf8Source{
-      SourceOf(std::make_shared<EncodingFilter>(std::move(source), *std::move(decoder), from)),
-      is_marked, MisreadMarks(from)};
+  return SourceOf(std::make_shared<EncodingFilter>(std::move(source), *std::move(decoder), from));
 }
 
 }  // namespace firn::transfer

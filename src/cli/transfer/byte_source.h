@@ -8,7 +8,6 @@
 #include <functional>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "firn/result.h"
 
@@ -21,16 +20,9 @@ using ByteSource = std::function<Result<std::size_t>(std::span<char> out)>;
 // zstd that exceeds both `memory_bytes` and zstd's own default limit.
 Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes);
 
-struct Utf8Source {
-  ByteSource source;
-  bool is_marked = false;  // A byte order mark has chosen the encoding.
-  // What `source` yields for the byte order marks of other encodings, which joined files may have.
-  std::vector<std::string> foreign_marks{};
-};
-
 // Converts from the encoding that a byte order mark names, or else from `encoding` (a name that
 // iconv knows; empty is UTF-8). Drops the mark. Does not validate input that is in UTF-8
 // already. Read at least four bytes at a time.
-Result<Utf8Source> AsUtf8(ByteSource source, const std::string& encoding);
+Result<ByteSource> AsUtf8(ByteSource source, const std::string& encoding);
 
 }  // namespace firn::transfer

@@ -21,12 +21,12 @@ constexpr std::size_t kRowBytesMax = 6 * (kValueBytesMax + 3 * kKeyBytesMax);
 Result<TextInput> TextInput::Open(std::string name, ByteSource source, const std::string& encoding,
                                   std::size_t memory_bytes) {
   Result<ByteSource> bytes = Decompressed(std::move(source), memory_bytes);
-  Result<Utf8Source> text = bytes ? AsUtf8(*std::move(bytes), encoding) : bytes.error();
+  Result<ByteSource> text = bytes ? AsUtf8(*std::move(bytes), encoding) : bytes.error();
   if (!text) {
     const bool is_content = text.error().code == ErrorCode::kInvalidArgument;
     return is_content ? BadInput(name + ": " + text.error().context) : text.error();
   }
-  return TextInput(std::move(name), std::move(text->source));
+  return TextInput(std::move(name), *std::move(text));
 }
 
 Result<void> TextInput::ReadMore() {
