@@ -21,8 +21,8 @@
  * "firn://db1,db2,db3" to firn_open and firn_open_reader. The comments in firn/database.h say what
  * differs on a cluster.
  *
- * Functions are added but never changed or removed. A program runs without a rebuild on every later
- * release whose library has the same SONAME. */
+ * A program runs without a rebuild on the next release, if that release's library has the same
+ * SONAME. The changelog lists each change of behavior. */
 #ifndef FIRN_C_H_
 #define FIRN_C_H_
 

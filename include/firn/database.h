@@ -171,12 +171,12 @@ class Database {
   // readers or read-only handles have it open. The directory stays locked until the database is
   // closed and its last iterator and snapshot are destroyed, or until the process exits.
   //
-  // Other users can read the files that the library creates, unless the umask forbids it. Put a
-  // private database into a directory with mode 0700.
+  // Only their owner can read a new database and its copies. To share a database with another
+  // user's reader, see docs/reference/data-copies.md#who-can-read-the-files.
   //
   // Open refuses a node's data directory, and a URL that is not a cluster's, such as "s3://bucket".
-  // To create a directory whose path looks like a URL, put "./" before the path. A database that
-  // already exists under such a path still opens.
+  // To create a directory whose path looks like a URL, put "./" before the path. A new path must
+  // not end in the parameters of a URL, as "shop.db?mirror=1s" does.
   //
   // Keep jobs that clean up logs away from the directory. Open returns kCorruption if a WAL file
   // with synced writes was deleted. It can miss that loss if the power failed within about half a
@@ -465,10 +465,10 @@ class Database {
   // `directory` must be a new path on the same file system. A failure leaves nothing behind. A
   // cluster returns kUnsupported.
   Result<void> Checkpoint(const std::string& directory);
-  // Creates a backup in a new numbered directory under `folder`, which may be on another file
-  // system. It shares unchanged files with the previous backup, but can be opened, restored and
-  // destroyed independently. Backups may run concurrently; each cleans up after killed ones. A
-  // cluster returns kUnsupported; use `firn backup` instead.
+  // Creates a backup in a new numbered directory under `folder`, on any file system. It shares
+  // unchanged files with the previous backup, but can be opened, restored and destroyed alone.
+  // Backups may run concurrently; each cleans up after killed ones. Use `firn backup` for a cluster
+  // (kUnsupported), and for a database with an archive key (see firn/encryption.h).
   Result<BackupInfo> Backup(const std::string& folder);
   // Restores a backup into a new directory. `backup` is one numbered directory that Backup has
   // created, and neither argument may be a URL. To restore the output of `firn backup`, or the

@@ -13,10 +13,10 @@
 // an older state looks like the newest, or substitute objects that were encrypted with the same key
 // elsewhere. So give each database a key of its own.
 //
-// Checkpoints and backups of the library are not encrypted. If the database has ever had a key,
-// making one reports an event. Python also issues a RuntimeWarning, and Node.js the warning
-// FIRN_PLAINTEXT_COPY. A directory remembers that it has had a key, also after a repair, a recovery
-// or a restore with a key, but checkpoints and backups do not. Firn archives those without a key.
+// The library's checkpoints and backups are not encrypted. If the database has ever had a key,
+// Backup returns kInvalidArgument unless its folder has a file named PLAINTEXT. Each plain copy
+// reports an event, which is a RuntimeWarning in Python and FIRN_PLAINTEXT_COPY in Node.js. A
+// directory remembers that it has had a key, and so do its copies, repairs and restores.
 #pragma once
 
 #include <cstdint>

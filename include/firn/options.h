@@ -126,8 +126,8 @@ struct Options {
   // limit); those reads return kBusy.
   //
   // A corrupt database still serves its intact data: reads that need a corrupt or missing table
-  // return kCorruption. With a corrupt WAL, reads see the state before the corruption, which is
-  // reported by reads of keys known to be newer, at the end of every scan, and by Verify.
+  // return kCorruption. But if the WAL has lost synced writes, the open returns kCorruption,
+  // because any key may be outdated. `firn repair` then salvages the rest.
   bool read_only = false;
 
   // Total memory for memtables, cached blocks, filters, indexes and range tombstones. Usage may

@@ -16,9 +16,9 @@
 // changes no file, so it needs only read permission, and the writer never waits for it. It follows
 // the writer through flushes, compactions, restarts and crashes, and also opens without a writer.
 //
-// It sees a write once it is in the log, which may be before its sync ends. A power loss can
-// therefore undo a write that a reader has returned, and the sync may also fail. If the writer has
-// no WAL, a reader sees writes when they are flushed, which Database::Sync does too.
+// It sees a write once it is in the log, so a power loss or a failed sync can undo a write that it
+// has returned. If the writer has no WAL, it sees writes at their flush, which Database::Sync does.
+// Its reads fail once it has failed to follow for five seconds, or its database has been replaced.
 //
 // A reader keeps a descriptor for each table and blob file of its current state, its snapshots and
 // its iterators, so that those files stay readable after the writer deletes them.
@@ -67,7 +67,7 @@ struct ReaderStatus {
   // Reads see every write that was acknowledged at least this long ago.
   std::chrono::nanoseconds lag{0};
 
-  // Why the last attempt to follow failed; see CatchUp. Reads still see the state at `sequence`.
+  // Why the last attempt to follow failed; see CatchUp.
   std::optional<Error> error{};
 };
 
@@ -87,7 +87,7 @@ struct ReaderStatus {
 //
 // Run readers on the writer's machine, because a network file system may show the writer's files
 // late or out of order. If the writer has a local limit on disk space, follow its archive instead
-// (firn/archive_reader.h). A reader never checks whether a WAL file was deleted.
+// (firn/archive_reader.h).
 //
 // With a cluster's URL, a Reader is a read-only handle that never lags, unless the URL asks for a
 // mirror.
@@ -129,7 +129,7 @@ class Reader {
   //                The reader also continues by itself, such as after the writer's next flush
   //   kNotFound    the database was deleted or replaced, or has lost writes that the reader saw:
   //                open a new reader
-  //   kCorruption  the named file is damaged; the reader retries by itself
+  //   kCorruption  the named file is damaged or missing; the reader retries by itself
   //   kIo          the named file is unreadable; the reader retries by itself
   //   kUnsupported, kClosed
   Result<void> CatchUp(std::chrono::milliseconds timeout = std::chrono::seconds(30));

@@ -35,8 +35,8 @@ enum class ErrorCode : std::uint8_t {
   kReadOnly,         // The database was opened read-only, or became so after a failure. Reopen it.
   kUnsupported,      // The file or option needs another version or a missing system feature.
   kClosed,           // The database was closed, or belongs to the parent of a forked process.
-  kConflict,     // Another writer changed data that the transaction read. Retry the transaction.
-  kUnavailable,  // The cluster or the archive's store is failing. Retry later; no need to reopen.
+  kConflict,        // Another writer changed data that the transaction read. Retry the transaction.
+  kUnavailable,     // A cluster or archive is failing, or a reader cannot follow. Retry later.
   kUnknownOutcome,  // A cluster may or may not apply the write. Settle it (firn/write_outcome.h).
   kSnapshotLost,    // The member that held the snapshot has failed or dropped it. Start again.
 };

@@ -23,7 +23,7 @@ std::shared_ptr<FileSystem> PosixFileSystem();
 std::string BootId();
 
 // Atomically replaces a small file: readers see either the old content or the new.
-// Durable on return. Without `mode`, uses default permissions. With it, the content is never
+// Durable on return. Without `mode`, only the owner can read it. With it, the content is never
 // exposed to anyone whom it excludes. Fails with kIo or kNoSpace.
 Result<void> ReplaceFile(const std::string& path, std::string_view content,
                          std::optional<mode_t> mode = std::nullopt);

@@ -20,9 +20,9 @@ struct UrlParts {
 // Returns nullopt for a path, such as "a:b" or "./a://b". Ignores surrounding white space.
 std::optional<UrlParts> SplitAtScheme(std::string_view location);
 
-// Returns kInvalidArgument for a URL. Earlier releases took a URL for a relative path, so one that
-// names a directory with content passes. The error quotes only the scheme, because the rest may
-// hold a secret.
+// Returns kInvalidArgument for a URL, and for a new path with a URL's parameter. A URL that names a
+// directory with content passes, because earlier releases have stored data there. The error quotes
+// only the scheme or the parameter's name, because the rest may hold a secret.
 Result<void> RequireLocalPath(FileSystem& files, const std::string& location);
 
 }  // namespace firn

@@ -56,7 +56,7 @@ type StorageServiceClient interface {
 	// Concatenate the parts into one file, and keep the file only if the call ends with OK. The node
 	// streams from a copy on its disk, so a slow reader blocks no other client. If the node's data
 	// has an archive key, the call ends with the trailer `firn-has-archive-key`, and a client that
-	// saves the backup in plaintext should warn.
+	// saves the backup should encrypt it, unless its user has asked for plaintext.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupResponse], error)
 	// Lists or ends the snapshots that clients keep open on one node, including those of
 	// transactions, scans and backups. Unlike the other calls, it can name another node.
@@ -183,7 +183,7 @@ type StorageServiceServer interface {
 	// Concatenate the parts into one file, and keep the file only if the call ends with OK. The node
 	// streams from a copy on its disk, so a slow reader blocks no other client. If the node's data
 	// has an archive key, the call ends with the trailer `firn-has-archive-key`, and a client that
-	// saves the backup in plaintext should warn.
+	// saves the backup should encrypt it, unless its user has asked for plaintext.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error
 	// Lists or ends the snapshots that clients keep open on one node, including those of
 	// transactions, scans and backups. Unlike the other calls, it can name another node.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The one switch that turns a command's doubts into errors. A doubt is about a result that may be
-// right, but may also be a mistake. The command warns and goes on, because scripts that rely on
-// that result must keep working (docs/guarantees.md).
+// The switch that stops a command at a warning. A command warns only if its result is right, and
+// docs/reference/warnings.md gives the reason for each warning. A doubt about the result is an
+// error with or without this switch.
 #pragma once
 
 #include <cstdio>
@@ -17,19 +17,17 @@ namespace firn::cli {
 class StrictFlag {
  public:
   explicit StrictFlag(const Command& command)
-      : command_(command.name()),
-        is_set_(command.Flag("--strict", "Stop instead of warning of a possible mistake")) {}
+      : command_(command.name()), is_set_(command.Flag("--strict", "Stop at a warning too")) {}
 
   bool is_set() const { return is_set_; }
 
-  // `doubt` names the cause, and the flag that settles it. It must read well as a warning and as
-  // an error.
-  Result<void> WarnOrStop(const std::string& doubt, std::FILE* warnings = stderr) const {
+  // `warning` must also read well as an error.
+  Result<void> WarnOrStop(const std::string& warning, std::FILE* warnings = stderr) const {
     if (is_set_) {
-      return Error(ErrorCode::kInvalidArgument, doubt);
+      return Error(ErrorCode::kInvalidArgument, warning);
     }
     std::fprintf(warnings, "firn %s: warning: %s\n", command_.c_str(),
-                 EscapeMessage(doubt).c_str());
+                 EscapeMessage(warning).c_str());
     return {};
   }
 

@@ -22,8 +22,8 @@ bool IsNodeDirectory(FileSystem& files, const std::string& directory,
 bool IsClusterUrl(const std::string& location);
 
 // Refuses a URL (kInvalidArgument) and a node's data directory (kAlreadyExists). Without
-// `may_create`, both are kNotFound. If an earlier release has already made a database there, it
-// passes, and the result is a warning for the user.
+// `may_create`, both are kNotFound. A URL that names an existing directory is always
+// kInvalidArgument. A database among a node's files passes, and the result is a warning.
 Result<std::optional<std::string>> CheckDatabaseLocation(const std::string& location,
                                                          bool may_create);
 

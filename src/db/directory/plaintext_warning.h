@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each copy of data that has an archive key is encrypted, or warns that it is not (I-A28).
+// A backup of data that has an archive key is plaintext only on request. Other copies warn (I-A28).
 //
 // One fact decides: whether the data's directory has the file ARCHIVE-ENCRYPTED. The library and
 // local commands look for that file, and a node reports it to its clients in a trailer
 // (base/archive_key_trailer.h). The key itself never travels, so a copy can be encrypted only if
-// its maker was given the key too. A plaintext copy is not refused: it may go to an encrypted disk
-// or through a pipe that encrypts, and a backup that stops after an upgrade is the greater harm.
+// its maker was given the key too. A user may ask for plaintext, because the backup may go to an
+// encrypted disk or through a pipe that encrypts.
 #pragma once
 
 #include <string>

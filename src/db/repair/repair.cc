@@ -667,8 +667,7 @@ class Repairer {
       const LogSalvageRange range{
           .min_live = min_live,
           .in_tables = known_.is_certain ? std::optional(in_tables) : std::nullopt};
-      FIRN_TRY_ASSIGN(SalvagedLog log,
-                      SalvageLog(*original_, request_.from, range, add));
+      FIRN_TRY_ASSIGN(SalvagedLog log, SalvageLog(*original_, request_.from, range, add));
       gaps = std::move(log.gaps);
       if (gaps.empty() && !replayed) {
         report_.notes.push_back(replayed.error().context + "; no data is lost");
