@@ -161,6 +161,18 @@ def test_tls_with_a_client_certificate_and_a_password(tmp_path: pathlib.Path) ->
             assert db["k"] == b"v"
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_the_files_of_a_url_may_have_a_byte_order_mark(tmp_path: pathlib.Path, encoding: str) -> None:
+    run("cert", "dev", "--nodes", 1, "--directory", tmp_path, LD_PRELOAD="")
+    files = ""
+    for parameter, name in (("ca", "ca.pem"), ("cert", "client.pem"), ("key", "client.key")):
+        (tmp_path / parameter).write_text((tmp_path / name).read_text("utf-8"), encoding, newline="\r\n")
+        files += f"&{parameter}={tmp_path / parameter}"
+    with Node(tls_certificate=tmp_path / "node-1.pem", tls_key=tmp_path / "node-1.key",
+              tls_client_ca=tmp_path / "ca.pem") as node, firn.open(node.url("firns://") + files) as db:
+        db["k"] = "v"
+
+
 def test_new_connections_use_renewed_certificates(tmp_path: pathlib.Path,
                                                   monkeypatch: pytest.MonkeyPatch) -> None:
     def certificate(name: str) -> dict[str, object]:

@@ -111,7 +111,7 @@ def test_auth_also_protects_the_native_api():
         token = run("etcd", "token", "--user", "root:secret", "--endpoint",
                     server.address).stdout.strip()
         assert try_run(*get, "--token", token).stdout == "1"
-        assert try_run(*get, FIRN_CLIENT_TOKEN=token).stdout == "1\n"
+        assert try_run(*get, FIRN_CLIENT_TOKEN=token).stdout == "1"
 
 
 def test_json_gateway_supports_tls(tmp_path):

@@ -112,6 +112,17 @@ def test_put_stores_what_get_writes_into_a_pipe_or_file(value):
         assert run("get", "--hex", key, *DATA).stdout == value.hex() + "\n"
 
 
+@pytest.mark.parametrize("notation, key", [("--escaped", r"\xff"), ("--hex", "ff"), ("--base64", "/w==")])
+def test_the_notation_of_a_binary_key_changes_no_piped_value(notation, key):
+    value = r'{"say":"\"hi\""}'
+    run("put", notation, key, *DATA, given=value)
+    printed = run("get", notation, key, *DATA).stdout
+    assert "pass --raw" in run("put", notation, key, *DATA, given=printed, exit_code=2).stderr
+    assert run("get", notation, key, "--raw", *DATA).stdout == value
+    run("put", notation, key, "--raw", *DATA, given=printed)
+    assert run("get", notation, key, "--raw", *DATA).stdout == printed
+
+
 def test_a_terminal_gets_one_escaped_line():
     run("put", "k", "a\\b\x1b[2J\n", *DATA)
     screen, terminal = pty.openpty()
@@ -135,7 +146,7 @@ def test_a_batch_applies_all_lines_or_none():
 def test_a_parameter_of_a_url_creates_no_directory():
     for path in ("db?mirror=1s", "new?token=secret", "db?ca=certs/ca.pem"):
         for words in ("put k v --create --data", "get k --data", "open --create", "load - --data", "node --data",
-                      "serve --data", "flush --data db --archive"):
+                      "serve --data", "archive list"):
             refused = try_run(*words.split(), path, given='{"key":"k","value":"v"}\n')
             assert refused.returncode != 0 and "a path takes no parameters" in refused.stderr, words
             assert "secret" not in refused.stderr
@@ -159,6 +170,20 @@ def test_node_replaces_no_bytes():
     for reply in replies[1:-1]:
         assert reply["code"] == 10 and "not UTF-8" in reply["text"]
     assert replies[-1]["value"] == "Ann"
+
+
+def test_node_reports_a_damaged_log_entry_that_is_no_text():
+    def ask(body):
+        bodies = [{"type": "init", "node_id": "n", "node_ids": ["n"]}, body]
+        lines = "".join(json.dumps({"src": "c", "body": {**each, "msg_id": 1}}) + "\n" for each in bodies)
+        return json.loads(run("node", *DATA, given=lines).stdout.splitlines()[-1])["body"]
+
+    for payload in ("first", "second"):
+        ask({"type": "wal_append", "payload": payload})
+    for log in pathlib.Path("db").rglob("plain-*.log"):
+        log.write_bytes(log.read_bytes().replace(b"first", b"f\xffrst"))
+    reply = ask({"type": "wal_read", "offset": 0})
+    assert (reply["payload"], reply["checksum_valid"]) == (None, False)
 
 
 def test_the_copy_that_serve_advises_keeps_keyspaces_and_their_options():

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands on keys: one scenario for every kind of store, and what is particular to each."""
+import concurrent.futures
 import contextlib
 import datetime
 import json
@@ -10,11 +11,13 @@ import socket
 import subprocess
 import urllib.request
 
+import grpc
 import pytest
 
 from program import PROGRAM, run, try_run
 from servers import ETCD, Etcd, Firn
 from waiting import SECONDS_MAX, until
+from wire import message_of
 
 PATIENT = ("--timeout", "60")  # Also for the look into the other API.
 
@@ -158,6 +161,34 @@ def test_a_start_key_does_not_pass_for_a_directory_or_a_prefix(node, tmp_path):
         assert store.run("scan", *words).stderr == ""
     shell = store.run("shell", lines="scan --prefix b\ncount --prefix a\nscan a c\n", exit_code=1)
     assert shell.stdout == "b  1\n0\n" and "takes a prefix and a count" in shell.stderr
+
+
+def test_json_never_omits_an_expiry_that_cannot_be_read(tmp_path):
+    store = Store("--data", tmp_path)
+    store("put", "--create", "k", "old")
+    store("flush")
+    store("put", "--ttl", "1h", "k", "new")
+    [table] = tmp_path.glob("*.sst")
+    table.write_bytes(table.read_bytes().replace(b"old", b"odd", 1))
+    refused = store.run("get", "k", "--json", exit_code=6)
+    assert refused.stdout == "" and "omit --json" in refused.stderr
+    assert store("get", "k") == "new"
+
+
+def test_json_never_omits_a_lease_that_cannot_be_read():
+    found = message_of("RangeResponse", {"kvs": [{"key": b"k", "value": b"v", "lease": 7}], "count": 1})
+    only_range = grpc.method_handlers_generic_handler(
+        "etcdserverpb.KV", {"Range": grpc.unary_unary_rpc_method_handler(lambda *_: found.SerializeToString())})
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        server = grpc.server(pool, [only_range])
+        store = Store("--etcd-endpoint", f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}")
+        server.start()
+        try:
+            refused = try_run("get", "k", "--json", *store.flags)
+            assert refused.returncode != 0 and refused.stdout == "" and "omit --json" in refused.stderr
+            assert store("get", "k") == "v"
+        finally:
+            server.stop(None).wait()
 
 
 def test_a_miss_points_to_the_other_api(node):

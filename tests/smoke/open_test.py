@@ -87,6 +87,14 @@ def test_json_is_stored_as_typed(database):
     assert "JSON does not end" in cut.stderr and cut.stdout == ""
 
 
+def test_a_printed_value_can_be_pasted_into_a_put(database):
+    for value in (r'{"city":"K\u00f6ln","say":"\"hi\""}', '{"a":"b\xa0c"}', '{\n "a": "\\n"\n}', r"C:\new", "[a\\]"):
+        run("put", "k", value, "--data", database, "--create")
+        printed = run("open", database, given="get k\n").stdout.removesuffix("\n")
+        assert run("open", database, given="scan k\n").stdout == f"k  {printed}\n"
+        assert stored_by(database, f"put k '{printed}'") == ({"k": value}, "")
+
+
 @pytest.mark.parametrize("quotes", ["'\"", "\"'"])
 def test_both_kinds_of_quotes_mean_the_same(database, quotes):
     def spelled(text):

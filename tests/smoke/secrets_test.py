@@ -43,7 +43,7 @@ def test_client_tokens(server):
     def get(token):
         return try_run("get", "key", "--endpoints", server.addresses["client"],
                        FIRN_CLIENT_TOKEN=token)
-    assert get(f"\ufeff{server.token}\r").stdout == "value"
+    assert get(f"\ufeff{server.token}\r\n").stdout == "value"
     refused = get(f"{server.token}\nmore")
     assert refused.returncode == 2 and server.token not in refused.stderr
 

@@ -73,7 +73,7 @@ std::string DescribeWrongKey(std::uint64_t needed, const Key& given) {
 Result<std::string> ParseKeyFile(std::string_view content) {
   // A raw key may start like a byte order mark, and then need not decode.
   const Result<std::string> saved = DecodeSavedText(content, "the key");
-  if (std::optional<std::string> secret = ParseKeyText(saved.value_or(""))) {
+  if (std::optional<std::string> secret = saved ? ParseKeyText(*saved) : std::nullopt) {
     return *std::move(secret);
   }
   // 32 characters are a password or half a key. One in 2^32 random keys looks like that.

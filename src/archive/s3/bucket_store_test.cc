@@ -12,6 +12,7 @@
 #include "archive/s3/bucket_client.h"
 #include "archive/s3/bucket_testing.h"
 #include "archive/s3/upload.h"
+#include "env/text_file.h"
 #include "env/thread_scheduler.h"
 
 namespace firn::s3::bucket_store_test {
@@ -354,6 +355,22 @@ TEST_F(Bucket, TrustsOnlyTheConfiguredCertificate) {
   EXPECT_EQ(FailureOf(PutBytes(*Open(), "a", "")), std::nullopt);
   options_.endpoint = secure.server().Url("127.0.0.1");
   EXPECT_TRUE(FailsWith(PutBytes(*Open(), "a", ""), kInvalidArgument, "host name"));
+}
+
+TEST_F(Bucket, ReadsARenewedBundleInUtf16) {
+  const MockS3 secure(home_ / "ca.pem");
+  const MockS3 other(home_ / "bundle.pem");
+  options_.endpoint = secure.server().Url("localhost");
+  environment_["AWS_CA_BUNDLE"] = home_ / "bundle.pem";
+  const auto store = Open();
+  EXPECT_TRUE(FailsWith(PutBytes(*store, "a", ""), kInvalidArgument, "AWS_CA_BUNDLE"));
+  const std::string pem = ReadTextFile(home_ / "ca.pem").value();
+  std::string saved = "\xff\xfe";
+  for (const char c : pem) {
+    saved += {c, '\0'};
+  }
+  Write("bundle.pem", saved);
+  EXPECT_EQ(FailureOf(PutBytes(*store, "a", "")), std::nullopt);
 }
 
 TEST_F(Bucket, UsesTheConfiguredProxy) {

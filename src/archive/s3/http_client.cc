@@ -10,6 +10,7 @@
 #include <array>
 #include <cstdio>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "archive/encryption/openssl_exit.h"
@@ -50,8 +51,9 @@ void InitializeCurl() {
 // The state of one exchange, and libcurl's callbacks.
 class Transfer {
  public:
-  Transfer(CURL* curl, const HttpOptions& options, const HttpRequest& request)
-      : curl_(curl), options_(options), request_(request) {}
+  Transfer(CURL* curl, const HttpOptions& options, const HttpRequest& request,
+           std::span<char> authorities)
+      : curl_(curl), options_(options), request_(request), authorities_(authorities) {}
   ~Transfer() {
     curl_easy_reset(curl_);  // Keeps the connection.
     curl_slist_free_all(headers_);
@@ -111,8 +113,9 @@ class Transfer {
       Set(CURLOPT_CAINFO, options_.ca_bundle.c_str());
       curl_easy_setopt(curl_, CURLOPT_CAPATH, nullptr);  // Not every TLS library has one.
       // The text overrides the path. If the file cannot be read, libcurl reports that.
-      if (Result<std::string> pem = ReadTextFile(options_.ca_bundle); pem && !pem->empty()) {
-        curl_blob blob{.data = pem->data(), .len = pem->size(), .flags = CURL_BLOB_COPY};
+      if (!authorities_.empty()) {
+        curl_blob blob{
+            .data = authorities_.data(), .len = authorities_.size(), .flags = CURL_BLOB_NOCOPY};
         curl_easy_setopt(curl_, CURLOPT_CAINFO_BLOB, &blob);
       }
     }
@@ -277,6 +280,7 @@ class Transfer {
   CURL* const curl_;
   const HttpOptions& options_;
   const HttpRequest& request_;
+  const std::span<char> authorities_;
   CURLcode set_up_ = CURLE_OK;
   curl_slist* headers_ = nullptr;
   std::array<char, CURL_ERROR_SIZE> message_{};
@@ -295,6 +299,7 @@ bool CanSignPrefixedHeaders() {
 }
 
 struct HttpClient::Connection {
+  std::string authorities{};  // The text of the CA bundle, or empty.
   std::unique_ptr<CURL, void (*)(CURL*)> curl{curl_easy_init(), curl_easy_cleanup};
   std::chrono::nanoseconds idle_since{};
 };
@@ -309,7 +314,11 @@ std::unique_ptr<HttpClient::Connection> HttpClient::TakeConnection() {
     idle_.pop_back();
     return connection;
   }
-  return std::make_unique<Connection>();
+  auto connection = std::make_unique<Connection>();
+  if (!options_.ca_bundle.empty()) {
+    connection->authorities = ReadTextFile(options_.ca_bundle).value_or("");
+  }
+  return connection;
 }
 
 void HttpClient::KeepConnection(std::unique_ptr<Connection> connection) {
@@ -331,8 +340,12 @@ Result<HttpResponse> HttpClient::Send(const HttpRequest& request) {
   if (connection->curl == nullptr) {
     return Error{ErrorCode::kIo, "cannot start libcurl"};
   }
-  Result<HttpResponse> response = Transfer(connection->curl.get(), options_, request).Run();
-  KeepConnection(std::move(connection));
+  Result<HttpResponse> response =
+      Transfer(connection->curl.get(), options_, request, connection->authorities).Run();
+  // After a failure, a new connection reads the CA bundle again, in case it was renewed.
+  if (response) {
+    KeepConnection(std::move(connection));
+  }
   return response;
 }
 

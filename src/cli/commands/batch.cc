@@ -30,11 +30,11 @@ struct BatchProgress {
 };
 
 // Returns the first operations that fit the limits, and at least one.
-std::vector<StoreEntry> FirstBatch(std::span<const BatchOperation> operations,
+std::vector<StoreEntry> FirstBatch(std::span<const BatchLine> operations,
                                    const BatchLimits& limits) {
   std::vector<StoreEntry> entries;
   std::size_t bytes = 0;
-  for (const BatchOperation& operation : operations) {
+  for (const BatchLine& operation : operations) {
     bytes += operation.key.size() + operation.value.size() + kEntryOverheadBytes;
     if (!entries.empty() && (entries.size() == limits.entries || bytes > limits.bytes)) {
       break;
@@ -48,7 +48,7 @@ std::vector<StoreEntry> FirstBatch(std::span<const BatchOperation> operations,
 // Without `at_once`, all operations form one write. Only the store knows whether that is too large,
 // because a server's limits are settings.
 Outcome SendBatches(const ClientContext& context, Store& store,
-                    std::span<const BatchOperation> operations, std::optional<std::size_t> at_once,
+                    std::span<const BatchLine> operations, std::optional<std::size_t> at_once,
                     BatchProgress& done) {
   const BatchLimits usual = store.batch_limits();
   const BatchLimits limits = at_once ? BatchLimits{.entries = *at_once, .bytes = usual.bytes}

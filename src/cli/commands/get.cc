@@ -20,7 +20,7 @@ constexpr const char* kGetHelp =
 
 A pipe or a file gets the exact bytes of the value, without a newline, so 'firn put' reads them back
 unchanged. A terminal gets one line of escaped text. --escaped, --hex and --base64 print a line
-to any output.
+to any output, unless you add --raw.
 
 A read on a cluster is linearizable, unless --stale allows older data. If the key is missing, the
 command looks for it in the cluster's other API and prints a hint, unless you pass --json.

@@ -16,8 +16,7 @@ using Reply = nlohmann::ordered_json;
 // as \uXXXX. A binary value holds JSON that is already serialized, and is copied unchanged.
 //
 // Returns false if a string is not UTF-8, which JSON cannot hold. Its invalid bytes are then
-// spelled
-// \xNN, which suits a message but must not pass for data.
+// spelled \xNN, which suits a message but must not pass for data.
 bool AppendJson(std::string& out, const Reply& value);
 
 }  // namespace firn::node

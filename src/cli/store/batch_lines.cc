@@ -59,7 +59,7 @@ class BatchParser {
   Result<void> ReadEntry(std::string_view line);
   Result<void> ReadJson(std::string_view line);
   Result<void> SetKind(Kind kind);
-  BatchOperation& Add() { return operations_.emplace_back(BatchOperation{.line = number_}); }
+  BatchLine& Add() { return operations_.emplace_back(BatchLine{.line = number_}); }
   Result<std::string> Decode(std::string_view text) const;
 
   const LineFormat format_;
@@ -67,7 +67,7 @@ class BatchParser {
   std::size_t number_ = 0;
   // Comments, or entries whose keys begin with #, with their line numbers.
   std::vector<std::pair<std::size_t, std::string>> ambiguous_;
-  std::vector<BatchOperation> operations_;
+  std::vector<BatchLine> operations_;
 };
 
 // Literal text cannot represent a newline, so by default it is parsed as escaped text. \xNN is
@@ -113,7 +113,7 @@ Result<void> BatchParser::SetKind(Kind kind) {
 
 Result<void> BatchParser::ReadEntry(std::string_view line) {
   const std::size_t tab = line.find('\t');
-  BatchOperation& put = Add();
+  BatchLine& put = Add();
   FIRN_TRY_ASSIGN(put.key, Decode(line.substr(0, tab)));
   FIRN_TRY_ASSIGN(put.value, Decode(line.substr(tab + 1)));
   return {};
@@ -124,7 +124,7 @@ Result<void> BatchParser::ReadJson(std::string_view line) {
   if (!json.exists()) {
     return BadLine("invalid JSON");
   }
-  BatchOperation& put = Add();
+  BatchLine& put = Add();
   FIRN_TRY_ASSIGN(put.key, TakeBytes(json, "key", format_.notation));
   FIRN_TRY_ASSIGN(put.value, TakeBytes(json, "value", format_.notation));
   return {};
@@ -137,7 +137,7 @@ Result<void> BatchParser::ReadOperation(std::string_view line) {
   if (!IsOperation(verb) || key.empty()) {
     return BadLine("expected 'put KEY VALUE' or 'del KEY'");
   }
-  BatchOperation& operation = Add();
+  BatchLine& operation = Add();
   operation.is_delete = verb == "del";
   FIRN_TRY_ASSIGN(operation.key, Decode(key));
   if (!operation.is_delete) {

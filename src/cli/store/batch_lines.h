@@ -26,7 +26,7 @@ struct LineFormat {
 // Includes the newline.
 std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry);
 
-struct BatchOperation {
+struct BatchLine {
   std::string key{};
   std::string value{};
   bool is_delete = false;
@@ -34,7 +34,7 @@ struct BatchOperation {
 };
 
 struct BatchInput {
-  std::vector<BatchOperation> operations{};
+  std::vector<BatchLine> operations{};
   bool is_scan_output = false;  // The lines are in the format of `firn scan`, with its escapes.
 };
 

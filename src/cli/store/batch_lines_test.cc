@@ -21,7 +21,7 @@ Result<Entries> ReadBack(std::string text, const LineFormat& format) {
   InputLines lines = InputLines::Open("", file).value();
   FIRN_TRY_ASSIGN(const BatchInput input, ReadBatchLines(lines, format));
   Entries entries;
-  for (const BatchOperation& operation : input.operations) {
+  for (const BatchLine& operation : input.operations) {
     EXPECT_TRUE(entries.emplace(operation.key, operation.value).second);
   }
   return entries;

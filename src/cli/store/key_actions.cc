@@ -13,11 +13,18 @@
 #include "cli/common/prefix_end.h"
 #include "cli/common/progress_ticker.h"
 #include "cli/store/batch_lines.h"
+#include "cli/store/shell_words.h"
 #include "db/read/scan_bounds.h"
 
 namespace firn::cli {
 
 namespace {
+
+std::string TextOf(const KeyActions& actions, std::string_view bytes) {
+  return actions.is_shell && actions.context.notation == Notation::kLiteral
+             ? ShellText(bytes)
+             : actions.context.Encode(bytes);
+}
 
 std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool keys_only) {
   const ClientContext& context = actions.context;
@@ -33,7 +40,7 @@ std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool ke
     return context.Encode(entry.key) + "\n";
   }
   if (actions.is_shell && !context.is_json) {
-    return context.Encode(entry.key) + "  " + context.Encode(entry.value) + "\n";
+    return TextOf(actions, entry.key) + "  " + TextOf(actions, entry.value) + "\n";
   }
   v1::KeyValue pair;
   pair.set_key(std::string(entry.key));
@@ -44,6 +51,13 @@ std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool ke
 // Whether a program could not split the raw line of this entry.
 bool BreaksRawLine(const StoreEntry& entry) {
   return entry.key.find_first_of("\t\n") != std::string_view::npos || entry.value.contains('\n');
+}
+
+// A missing field would say that the key never expires.
+client::Failure WithoutLifetime(client::Failure failure) {
+  failure.context =
+      "cannot read when the key expires: " + failure.context + "; omit --json to read the value";
+  return failure;
 }
 
 // A directory tells the expiry only in a scan, which may need a table that a point read skips.
@@ -58,17 +72,9 @@ Reply<std::optional<StoredValue>> GetWithExpiry(const KeyActions& actions, std::
   }
   Reply<std::optional<StoredValue>> found = actions.store.Get(key, {});
   if (!scanned && found && found->has_value()) {
-    actions.context.Warn("cannot read the key's expiry: " + scanned.error().context);
+    return WithoutLifetime(scanned.error());
   }
   return found;
-}
-
-void AddLeaseTtl(const KeyActions& actions, JsonObject& json, std::int64_t lease) {
-  if (const Reply<Ttl> ttl = actions.store.LeaseTtl(lease)) {
-    json.Add("lease_ttl", ttl->value_or(std::chrono::seconds(0)).count());
-  } else {
-    actions.context.Warn("cannot read the key's lease: " + ttl.error().context);
-  }
 }
 
 }  // namespace
@@ -117,14 +123,18 @@ Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness) const {
       }
       AddExpiry(json, found->expires, found->lease);
       if (found->lease != 0 && !staleness) {  // A stale read must not wait for the leader.
-        AddLeaseTtl(*this, json, found->lease);
+        const Reply<Ttl> ttl = store.LeaseTtl(found->lease);
+        if (!ttl) {
+          return WithoutLifetime(ttl.error());
+        }
+        json.Add("lease_ttl", ttl->value_or(std::chrono::seconds(0)).count());
       }
     }
     context.Print(JsonLine(json));
   } else if (found && is_raw) {
     context.Print(found->value);
   } else if (found) {
-    context.Print(context.Encode(found->value) + "\n");
+    context.Print(TextOf(*this, found->value) + "\n");
   }
   return found.has_value();
 }

@@ -89,4 +89,18 @@ Result<std::vector<std::string>> SplitShellLine(std::string_view line, bool has_
   return words;
 }
 
+std::string ShellText(std::string_view bytes) {
+  const auto is_json = [](std::string_view word) {
+    return !word.empty() && LengthOfJson(word) == word.size();
+  };
+  std::string escaped = Write(Notation::kEscaped, bytes);
+  if (is_json(bytes) && FindEscape(escaped, "x").empty()) {
+    return std::string(bytes);
+  }
+  if (is_json(escaped)) {  // Its escapes would be stored as typed.
+    escaped.replace(0, 1, "\\x" + Write(Notation::kHex, bytes.substr(0, 1)));
+  }
+  return escaped;
+}
+
 }  // namespace firn::cli

@@ -16,4 +16,7 @@ namespace firn::cli {
 // Refuses \n, \t, \r and \0, which may be text as in C:\new, unless `has_confirmed_escapes`.
 Result<std::vector<std::string>> SplitShellLine(std::string_view line, bool has_confirmed_escapes);
 
+// Returns the text that the shell prints for `bytes`, and reads back unchanged within one word.
+std::string ShellText(std::string_view bytes);
+
 }  // namespace firn::cli
