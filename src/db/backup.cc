@@ -149,7 +149,8 @@ Result<void> CopyBackup(FileSystem& files, Scheduler& scheduler, const std::stri
     const std::string name = ManifestFileName(manifest);
     FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
   }
-  if (NeedsPlaintextWarning(files, from)) {
+  FIRN_TRY_ASSIGN(const bool has_had_key, HasEncryptionMark(files, from));
+  if (has_had_key) {
     FIRN_TRY(WriteEncryptionMark(files, to));
   }
   FIRN_TRY(files.SyncDirectory(to));
@@ -204,7 +205,9 @@ Result<BackupInfo> MakeBackup(const EngineState& state, const Version& version,
                               const std::string& folder) {
   FileSystem& files = *state.setup.environment.copies;
   const std::string canonical_path = files.CanonicalPath(folder);
-  if (NeedsPlaintextWarning(*state.setup.environment.files, state.setup.directory)) {
+  FIRN_TRY_ASSIGN(const bool has_had_key,
+                  HasEncryptionMark(*state.setup.environment.files, state.setup.directory));
+  if (has_had_key) {
     FIRN_TRY(CheckFolderTakesPlaintext(files, canonical_path));
   }
   if (Result<void> created = files.CreateDirectory(canonical_path);

@@ -137,7 +137,9 @@ Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& d
   const FileJobs jobs{
       .count = unlinked.size(), .total_bytes = unlinked_bytes, .memory_bytes = kCopyBufferBytes};
   FIRN_TRY(RunFileJobs(state.file_job_limits(), jobs, copy));
-  if (NeedsPlaintextWarning(*state.setup.environment.files, state.setup.directory)) {
+  FIRN_TRY_ASSIGN(const bool has_had_key,
+                  HasEncryptionMark(*state.setup.environment.files, state.setup.directory));
+  if (has_had_key) {
     FIRN_TRY(WriteEncryptionMark(*files, directory));
   }
   FIRN_TRY(files->SyncDirectory(directory));

@@ -30,19 +30,18 @@ void GiveToOwnerOf(const struct stat& model, const Descriptor& created) {
 
 std::string DefaultModelOf(const std::string& path) { return JoinPath(ParentOf(path), "SUPER"); }
 
-// Always tries O_EXCL first, because only a file that this call has created may change its owner.
 Result<Descriptor> CreateFileLike(const std::string& model, std::string_view operation,
                                   const std::string& path, int flags) {
   const struct stat like = StatusOfModel(model);
   const mode_t mode = S_IRUSR | S_IWUSR | (like.st_mode & (S_IRGRP | S_IROTH));
-  Result<Descriptor> file = OpenDescriptor(operation, path, flags | O_CREAT | O_EXCL, mode);
-  if (!file && file.error().code == ErrorCode::kAlreadyExists && (flags & O_EXCL) == 0) {
-    return OpenDescriptor(operation, path, flags | O_CREAT, mode);
+  if (NeedsOwnerOf(like)) {  // Only a file that this call has created may change its owner.
+    Result<Descriptor> file = OpenDescriptor(operation, path, flags | O_CREAT | O_EXCL, mode);
+    if (file) {
+      GiveToOwnerOf(like, *file);
+      return file;
+    }
   }
-  if (file && NeedsOwnerOf(like)) {
-    GiveToOwnerOf(like, *file);
-  }
-  return file;
+  return OpenDescriptor(operation, path, flags | O_CREAT, mode);
 }
 
 Result<void> CreateDirectoryLike(const std::string& model, const std::string& path) {
