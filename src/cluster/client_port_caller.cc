@@ -241,7 +241,12 @@ Result<v1::AddMemberResponse> ClientPortCaller::Attempt::Add(
   }
   FIRN_TRY_ASSIGN(const std::string token, JoinTokenOf(caller.config_));
   if (!token.empty()) {
-    return SendWithToken(request, token);
+    Result<v1::AddMemberResponse> added = SendWithToken(request, token);
+    // With a peer CA, the cluster refuses an idle token, so a late rejoin needs the certificate.
+    if (added || added.error().code != ErrorCode::kInvalidArgument ||
+        caller.config_.peer_tls.files().authority.empty()) {
+      return added;
+    }
   }
   return Send(request, ProveWithCertificate(caller.config_.peer_tls, call.request.caller.cluster,
                                             request, caller.clock_));

@@ -430,6 +430,7 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                     membership_->Probe(member, /*needs_summary=*/false));
     return view.supported_level;
   };
+  const bool has_peer_ca = !config_.peer_tls.authority.empty();
   runtime_ = std::make_unique<ApiRuntime>(
       node, ApiRuntime::Options{.worker_threads = WorkerThreadsOf(config_),
                                 .peer_tls = certificates_.for_peers(),
@@ -437,7 +438,7 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                            .jwt = jwt,
                                            .ttl = config_.etcd_token_ttl,
                                            .refuses_endless_tokens = config_.refuses_endless_tokens,
-                                           .has_peer_tls = certificates_.for_peers().is_on()},
+                                           .has_peer_ca = has_peer_ca},
                                 .serves_etcd = cluster_.serves_etcd,
                                 .probe_level = probe,
                                 .has_archive = archive_ != nullptr});

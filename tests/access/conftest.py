@@ -25,8 +25,11 @@ def _start_server():
 @pytest.fixture(name="start_node")
 def _start_node(start_server):
     """Starts a Firn node with these settings. A short tick speeds up the election."""
-    def start(**settings):
-        return start_server(Firn, **{"tick": "10ms", "memory": "64MiB",
+    def start(machine=None, **settings):
+        class Node(Firn):
+            wrapper = machine.wrapper if machine else ()
+
+        return start_server(Node, **{"tick": "10ms", "memory": "64MiB",
                                      "http_listen": "127.0.0.1:0", **settings})
     return start
 

@@ -4,18 +4,27 @@ import pathlib
 import time
 from typing import Any
 
+import grpc
 import jwt
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
 from callers import Caller
-from guarded import AUTH, KV, OWN_KV, Failed, Guarded
-from servers import NotReady
+from faulty_machine import FaultyMachine, build_library
+from guarded import AUTH, KV, OWN_CLUSTER, OWN_KV, Failed, Guarded
+from program import run
+from servers import ANY_PORT, NotReady
 from waiting import until
 
 INVALID = "etcdserver: invalid auth token"
 CURVES = {"ES256": ec.SECP256R1(), "ES384": ec.SECP384R1(), "ES512": ec.SECP521R1()}
+HOUR = 3600
+
+
+@pytest.fixture(name="machine")
+def _machine(tmp_path: pathlib.Path) -> FaultyMachine:
+    return FaultyMachine(build_library(tmp_path), tmp_path / "faults")
 
 
 def write_keys(folder: pathlib.Path, method: str) -> tuple[bytes, bytes]:
@@ -82,17 +91,17 @@ def test_a_public_key_only_verifies(start_guarded: Any, tmp_path: pathlib.Path) 
     assert read_error(guarded, sign(revision=revision)) == ""
 
 
-@pytest.mark.parametrize("kind", ["simple", "jwt,sign-method=EdDSA,priv-key={}/private,ttl=4s"])
-def test_a_watch_outlives_its_token_but_not_its_password(kind: str, start_guarded: Any,
-                                                         tmp_path: pathlib.Path) -> None:
+@pytest.mark.parametrize("kind", ["simple", "jwt,sign-method=EdDSA,priv-key={}/private,ttl=10m"])
+def test_a_watch_outlives_its_token_but_not_its_password(
+        kind: str, start_guarded: Any, machine: FaultyMachine, tmp_path: pathlib.Path) -> None:
     write_keys(tmp_path, "EdDSA")
-    guarded = start_guarded(has_users=False, etcd_auth_token=kind.format(tmp_path),
-                            etcd_token_ttl="4s")
-    guarded.must(AUTH + "AuthEnable")
+    guarded = start_guarded(machine=machine, etcd_auth_token=kind.format(tmp_path),
+                            etcd_token_ttl="10m")
     reader = Caller(guarded.token_of("reader"))
     with reader.watch(guarded.etcd, key=b"a/named") as watch:
         assert not next(watch).canceled
-        until(lambda: read_error(guarded, reader.token) == INVALID, "the token expires", interval=5.1)
+        machine.shift_clock(HOUR)
+        assert read_error(guarded, reader.token) == INVALID
         guarded.root.token = guarded.token_of("root")
         guarded.must(AUTH + "RoleAdd", name="unrelated")
         guarded.must(KV + "Put", key=b"a/named")
@@ -102,37 +111,56 @@ def test_a_watch_outlives_its_token_but_not_its_password(kind: str, start_guarde
         assert next(watch).canceled
 
 
-def test_a_token_expires_after_its_last_use_except_for_a_join(start_guarded: Any, start_node: Any,
-                                                              tmp_path: pathlib.Path) -> None:
-    guarded = start_guarded(has_users=False, etcd_token_ttl="5s")
-    guarded.must(AUTH + "AuthEnable")
-    busy, idle = guarded.token_of("reader"), guarded.token_of("root")
-    end = time.time() + 6.1
+def test_a_token_expires_after_its_last_use(start_guarded: Any, machine: FaultyMachine) -> None:
+    guarded = start_guarded(machine=machine)
+    for _ in range(3):
+        machine.shift_clock(11 * HOUR)
+        guarded.must(AUTH + "UserChangePassword", name="spare", password="it clears the caches")
+    assert read_error(guarded, guarded.tokens["reader"]) == INVALID
+    machine.shift_clock(13 * HOUR)
+    assert read_error(guarded, guarded.tokens["root"]) == INVALID
+    assert "5m" in next(line for line in run("etcd", "serve", "--dry-run").stdout.splitlines()
+                        if line.startswith("etcd-token-ttl"))
 
-    def has_outlived_its_first_deadline() -> bool:
-        is_late = time.time() > end
-        assert read_error(guarded, busy) == ""
-        return is_late
 
-    until(has_outlived_its_first_deadline, "the first deadline", interval=0.2)
+def test_an_idle_token_adds_a_member_only_for_whom_the_peer_port_admits(
+        start_guarded: Any, start_node: Any, machine: FaultyMachine, tmp_path: pathlib.Path) -> None:
+    guarded = start_guarded(machine=machine)
+    (tmp_path / "token").write_text(idle := guarded.tokens["root"])
+    machine.shift_clock(2000 * HOUR)
+    with pytest.raises(grpc.RpcError) as refusal:
+        guarded.root.channel(guarded.own).unary_unary(OWN_CLUSTER + "AddMember")(
+            b"", metadata=[("token", idle), ("x-forwarded-for", "192.0.2.1")])
+    assert refusal.value.code() == grpc.StatusCode.UNAUTHENTICATED
+    start_node(machine, join=guarded.own, join_token_file=tmp_path / "token")
     assert read_error(guarded, idle) == INVALID
-    (tmp_path / "token").write_text(idle)
-    start_node(join=guarded.own, join_token_file=tmp_path / "token")
-    assert read_error(guarded, idle) == INVALID
+    guarded.root.token = guarded.token_of("root")
+    until(lambda: guarded.voters() == 2, "two voters")
+
+
+def test_with_a_peer_ca_a_late_join_needs_the_certificate(
+        start_guarded: Any, start_node: Any, certificates: Any, machine: FaultyMachine,
+        tmp_path: pathlib.Path) -> None:
+    guarded = start_guarded(machine=machine, **certificates.peer_settings())
+    (tmp_path / "token").write_text(guarded.tokens["root"])
+    machine.shift_clock(2000 * HOUR)
+    join = {"join": guarded.own, "join_token_file": tmp_path / "token"}
+    with pytest.raises(NotReady, match="token"):
+        start_node(machine, **join)
+    start_node(machine, **join, **certificates.peer_settings())
 
 
 def test_a_chosen_lifetime_refuses_tokens_that_have_none(start_guarded: Any) -> None:
     guarded = start_guarded(etcd_token_ttl="0s")
     [node], endless = guarded.nodes, guarded.tokens["root"]
-    node.stop()
-    del node.settings["etcd_token_ttl"]
-    node.start()
-    until(lambda: read_error(guarded, endless) == "", "the default accepts the token", node)
-    assert guarded.token_of("root") != endless
-    node.stop()
-    node.settings["etcd_token_ttl"] = "1h"
-    node.start()
-    until(lambda: read_error(guarded, endless) == INVALID, "the token is refused", node)
+    for flags, error in ({}, ""), ({"etcd_token_ttl": "1h"}, INVALID):
+        node.stop()
+        node.serve({"etcd_listen": ANY_PORT, "tick": "10ms", **flags})
+        node.await_ready()
+        guarded.ask(node)
+        node.await_answer()
+        assert read_error(guarded, endless) == error
+        assert guarded.token_of("root") != endless
 
 
 @pytest.mark.parametrize("options, error", [

@@ -4,6 +4,7 @@ import concurrent.futures
 import itertools
 import math
 import os
+import pathlib
 import threading
 import urllib.request
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ import pytest
 import firn
 from cluster import Loopback, Node as Member, running_cluster
 from connection_test import PASSWORD, Node
+from faulty_machine import FaultyMachine, build_library
 from late_proxy import LateProxy
 from waiting import SECONDS_MAX, until
 
@@ -127,16 +129,23 @@ def test_a_forked_child_is_told_to_start_a_new_stream(node: Node) -> None:
         assert values(stream, 2) == [b"2", b"3"]
 
 
-def test_an_expired_token_ends_a_stream_unless_its_handle_can_log_in() -> None:
-    with Node(etcd_token_ttl="2s") as node:
+def test_an_expired_token_ends_a_stream_unless_its_handle_can_log_in(tmp_path: pathlib.Path) -> None:
+    machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+
+    class Shifted(Node):
+        wrapper = machine.wrapper
+
+    with Shifted(etcd_token_ttl="10m") as node:
         node.enable_users()
         with (firn.open(node.url(f"firn://root:{PASSWORD}@"), change_retention=3600) as user,
               watch(user) as lasting):
-            user["k"] = "1"
-            assert values(lasting, 1) == [b"1"]
             with firn.open(f"{node.url()}&token={node.command('etcd token --user root')}") as other:
+                ending = watch(other)
+                user["k"] = "1"
+                assert values(lasting, 1) == values(ending, 1) == [b"1"]
+                machine.shift_clock(1800)  # The stream itself keeps its token from going idle.
                 with pytest.raises(firn.InvalidArgument, match="token"):
-                    next(watch(other))
+                    next(ending)
             user["k"] = "2"
             assert values(lasting, 1) == [b"2"]
 

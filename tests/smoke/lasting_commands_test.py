@@ -7,9 +7,9 @@ import os
 import socket
 import subprocess
 
-from program import COMMAND_SECONDS_MAX, PROGRAM, clean_environment, run, try_run
+from faulty_machine import FaultyMachine, build_library
+from program import COMMAND_SECONDS_MAX, PROGRAM, clean_environment, run
 from servers import Firn, Server
-from waiting import until
 
 PATIENT = ("--timeout", "60")
 APIS = ([], ["--etcd"])
@@ -24,8 +24,13 @@ class Watch(Server):
         self.await_log("watching from revision")
 
 
-def test_a_password_renews_the_token():
-    with Firn(tick="10ms", etcd_token_ttl="2s") as node, contextlib.ExitStack() as stack:
+def test_a_password_renews_the_token(tmp_path):
+    machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+
+    class Node(Firn):
+        wrapper = machine.wrapper
+
+    with Node(tick="10ms", etcd_token_ttl="10m") as node, contextlib.ExitStack() as stack:
         address = node.addresses["client"]
         rows = "".join(f"put row{number:05} {os.urandom(200).hex()}\n" for number in range(6_000))
         for api in APIS:
@@ -37,12 +42,13 @@ def test_a_password_renews_the_token():
         watches = [stack.enter_context(Watch(*api, *url)) for api in APIS]
         commands = [stack.enter_context(subprocess.Popen(
             [PROGRAM, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=clean_environment()))
-            for words in (["dump", "--no-etcd", *url], ["scan", *url], ["scan", "--etcd", *url], ["etcd", "export", "-", *user])]
+            for words in (["dump", "--no-etcd", *url], ["scan", *url], ["scan", "--etcd", *url],
+                          ["etcd", "export", "-", "--only-etcd", *user])]
         for command in commands:
             assert command.stdout.read(1)  # It now waits for room in the pipe.
         later = run("etcd", "token", *user).stdout.strip()
-        until(lambda: try_run("get", "row00000", "--endpoints", address, "--token", later).returncode == 4,
-              "the tokens expire", interval=3.1)  # Each use renews the token.
+        machine.shift_clock(1800)
+        run("get", "row00000", "--endpoints", address, "--token", later, exit_code=4)
         for command in commands:
             said = command.communicate(timeout=COMMAND_SECONDS_MAX)[1].decode()
             assert command.returncode == 0 and "token" not in said, (command.args, said)
@@ -115,7 +121,7 @@ async def run_on_slow_links(node, first_revision):
         asyncio.get_running_loop().set_default_executor(concurrent.futures.ThreadPoolExecutor(16))
         *outputs, _, _, _, _ = await asyncio.gather(
             *[asyncio.to_thread(run, *words) for words in reads],
-            asyncio.to_thread(run, "etcd", "export", "-", *etcd, "--timeout=5", text=False),
+            asyncio.to_thread(run, "etcd", "export", "-", "--only-etcd", *etcd, "--timeout=5", text=False),
             asyncio.to_thread(run, "load", "-", *own, given=f'{{"key": "loaded", "value": "{LARGE_VALUE}"}}\n'),
             asyncio.to_thread(run, "get", "large", *own, "--timeout=3", exit_code=3),
             asyncio.to_thread(run, "get", "large", "--endpoints", f"firn://{own[1]}?timeout=3s", exit_code=3))

@@ -117,15 +117,17 @@ def test_every_port_follows_a_renewal_in_place(node: Node, old: pathlib.Path) ->
     assert (node.tls / "node.pem").is_symlink()
 
 
-def test_half_of_a_pair_changes_nothing_and_is_logged_once(node: Node, old: pathlib.Path, new: pathlib.Path) -> None:
-    node.overwrite("node.key", new)
+@pytest.mark.parametrize("first, second", [FILES[:2], FILES[1::-1]])
+def test_half_of_a_pair_changes_nothing_and_is_logged_once(
+        node: Node, old: pathlib.Path, new: pathlib.Path, first: str, second: str) -> None:
+    node.overwrite(first, new)
     node.await_condition(lambda: node.log().count(FAILED) == 2, "a line for clients and one for peers")
     node.signal(signal.SIGHUP)
     node.await_log("clients still get the previous certificate")
     assert node.presented() == {(old / "node.pem").read_text()}
     assert node.log().count(FAILED) == 2
 
-    node.overwrite("node.pem", new)
+    node.overwrite(second, new)
     node.signal(signal.SIGHUP)
     node.await_log("reloaded certificates and log level")
     assert node.presented() == {(new / "node.pem").read_text()}

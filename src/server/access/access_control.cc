@@ -145,7 +145,7 @@ Result<Access> AccessControl::Identify(const Credentials& caller, bool is_admitt
 }
 
 Result<Access> AccessControl::IdentifyJoiner(const Credentials& caller) const {
-  if (!is_on() || caller.token.empty() || tokens_.has_peer_tls) {
+  if (!is_on() || caller.token.empty() || tokens_.has_peer_ca || !caller.is_trusted) {
     return Identify(caller);
   }
   FIRN_TRY_ASSIGN(const Known known, Get());

@@ -37,7 +37,7 @@ class AccessControl {
     std::optional<JwtCodec> jwt;    // If set, only JWTs are issued and accepted.
     std::chrono::milliseconds ttl;  // For other tokens; 0 means no expiry.
     bool refuses_endless_tokens = false;
-    bool has_peer_tls = false;
+    bool has_peer_ca = false;
   };
   // The referenced objects must outlive this one.
   AccessControl(const Replica& replica, cluster::NodeKeys& keys, ClusterLevel& level,
@@ -50,9 +50,9 @@ class AccessControl {
   // token has expired or its issuer has left. May fail with kCorruption or kIo.
   Result<Access> Identify(const Credentials& caller, bool is_admitted = false) const
       FIRN_EXCLUDES(mutex_);
-  // Like Identify, for a request to add a member. Without peer TLS, a node's only credential is a
-  // token that may have been idle for months, so idleness does not matter then. That opens nothing:
-  // the new member must also reach the peer port, which believes any caller that it admits.
+  // Like Identify, for a request to add a member. Without a peer CA, a node's only credential is a
+  // token that may have been idle for months. Idleness then does not matter if the caller is
+  // trusted, because the peer port lets such a caller act as a member anyway.
   Result<Access> IdentifyJoiner(const Credentials& caller) const FIRN_EXCLUDES(mutex_);
   // Like Identify, but returns nullopt instead of reading the store or verifying a signature. For
   // event loops: it takes no shared lock for a caller whom this thread has seen.

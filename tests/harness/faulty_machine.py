@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Gives a running server wrong clocks or a slow disk, through a preloaded library."""
 import mmap
+import os
 import pathlib
 import struct
 import subprocess
@@ -41,7 +42,7 @@ FOREVER_MS = 1 << 40
 def build_library(directory: pathlib.Path) -> pathlib.Path:
     library = directory / "faulty_machine.so"
     subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=SOURCE, text=True,
-                   check=True)
+                   check=True, env={**os.environ, "LD_PRELOAD": ""})  # A test may preload a sanitizer.
     return library
 
 
