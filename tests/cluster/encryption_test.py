@@ -12,7 +12,7 @@ import pytest
 
 from archiving import Member, moment, noise, restored
 from program import PROGRAM, run, try_run
-from servers import NotReady
+from servers import ANY_PORT, NotReady
 from waiting import SECONDS_MAX, until
 
 KEY = "--archive-key-file"
@@ -74,7 +74,7 @@ def test_a_forgotten_or_wrong_key_uploads_nothing(node, keys, tmp_path):
     archive = tmp_path / "archive"
     node.stop()
     objects = sorted(archive.glob("*/[!~]*/*"))
-    for key, text in ("", "no key was given"), (keys[1], "wrong key"):
+    for key, text in (None, "no key was given"), (keys[1], "wrong key"):
         node.start(archive_key_file=key).put({"later": "swordfish"})
         until(lambda: text in node.archive()["error"], text, node)
         node.kill()
@@ -92,7 +92,7 @@ def test_a_forgotten_or_wrong_key_uploads_nothing(node, keys, tmp_path):
 def test_a_node_that_had_a_key_uploads_no_plaintext_to_an_emptied_store(node, tmp_path):
     node.stop()
     shutil.rmtree(tmp_path / "archive")
-    node.start(archive_key_file="").put({"later": "swordfish"})
+    node.start(archive_key_file=None).put({"later": "swordfish"})
     until(lambda: node.archive()["error"] or list(tmp_path.glob("archive/*/log/*")), "a put", node)
     assert "no key was given" in node.archive()["error"]
     assert not list(tmp_path.glob("archive/*/*"))
@@ -165,8 +165,8 @@ def test_a_plaintext_copy_warns_or_is_refused_if_its_data_has_a_key(keys, tmp_pa
     outputs = (tmp_path / f"output{number}" for number in itertools.count())
     key, database = [KEY, keys[0]] if has_key else [], tmp_path / "db"
 
-    def warns(*command):
-        return PLAINTEXT in run(*command, next(outputs)).stderr
+    def warns(*command, exit_code=0):
+        return PLAINTEXT in run(*command, next(outputs), exit_code=exit_code).stderr
 
     def needs_key(*source):
         output = next(outputs)
@@ -178,15 +178,18 @@ def test_a_plaintext_copy_warns_or_is_refused_if_its_data_has_a_key(keys, tmp_pa
         return backup.returncode != 0
 
     with Member(tmp_path / "node", tmp_path / "archive",
-                archive_key_file=keys[0] if has_key else "") as node:
+                archive_key_file=keys[0] if has_key else None) as node:
         node.start().put({"password": "swordfish"})
         client = ["--endpoints", node.addresses["client"]]
         etcd = ["--etcd-endpoint", node.addresses["etcd"]]
-        for command in (["dump", "--strict", *client], ["dump", *etcd], ["etcd", "export", *etcd]):
+        export = ["etcd", "export", "--only-etcd", *etcd]
+        for command in (["dump", *client], ["dump", *etcd], export):
             assert warns(*command) == has_key, command
+        strict = try_run("dump", "--strict", *client)
+        assert (strict.returncode != 0) == (PLAINTEXT in strict.stderr) == (not strict.stdout) == has_key
         assert needs_key(*client) == has_key
-        export = run("etcd", "export", *etcd, next(outputs), FIRN_ARCHIVE_KEY_FILE=str(keys[0]))
-        assert (PLAINTEXT if has_key else KEY_IS_UNUSED) in export.stderr
+        said = run(*export, next(outputs), FIRN_ARCHIVE_KEY_FILE=str(keys[0])).stderr
+        assert (PLAINTEXT if has_key else KEY_IS_UNUSED) in said
         node.await_archived()
         node.stop()
         assert (PLAINTEXT in node.log()) == has_key
@@ -195,12 +198,30 @@ def test_a_plaintext_copy_warns_or_is_refused_if_its_data_has_a_key(keys, tmp_pa
     run("restore", tmp_path / "first.firn", "--data", database, *key)
     run("restore", database, "--data", tmp_path / "second")
     assert needs_key("--data", database) == needs_key("--data", tmp_path / "second") == has_key
-    for command in (["dump", "--data", database], ["repair", database, "--to"],
-                    ["repair", node.data / "store-1", "--to"]):
+    for command in (["dump", "--data", database], ["repair", database, "--to"]):
         assert warns(*command) == has_key, command
+    assert warns("repair", node.data / "store-1", "--to", exit_code=3) == has_key
     with Member(tmp_path / "copy") as copy:
         run("restore", tmp_path / "archive", "--data", copy.data, *key)
         assert needs_key("--endpoints", copy.start().addresses["client"]) == has_key
+
+
+def test_an_empty_or_ignored_key_setting_writes_no_plaintext(keys, tmp_path):
+    def refusal(*words, key):
+        return run(*words, exit_code=2, cwd=tmp_path, FIRN_ARCHIVE_KEY_FILE=str(key)).stderr
+
+    run("put", "k", "v", "--data", tmp_path / "db", "--create")
+    before = sorted(tmp_path.iterdir())
+    serve = ["serve", "--archive", "archive", "--listen", ANY_PORT, "--peer-listen", ANY_PORT, "--http-listen="]
+    assert "FIRN_ARCHIVE_KEY_FILE is empty" in refusal(*serve, key="")
+    assert f"{KEY} is empty" in refusal(*serve, KEY, "", key=keys[0])
+    as_etcd = ["etcd", "serve", "--dry-run", "--firn-archive", "archive"]
+    assert "pass --firn-archive-key-file" in refusal(*as_etcd, key=keys[0])
+    assert "or pass --plaintext" in refusal("backup", "monday", "--data", "db", key="")
+    assert sorted(tmp_path.iterdir()) == before
+    for words in ([*as_etcd, "--firn-archive-key-file", keys[0]],
+                  ["backup", "monday", "--data", "db", "--plaintext"], ["restore", "monday", "--check"]):
+        run(*words, cwd=tmp_path, FIRN_ARCHIVE_KEY_FILE="")
 
 
 def test_a_dump_warns_that_its_key_does_not_encrypt_it(keys, tmp_path):
@@ -230,7 +251,7 @@ def test_a_dump_warns_if_it_cannot_learn_of_the_key(node, code, text, warns):
             dump = run("dump", "--etcd-endpoint", f"127.0.0.1:{port}")
         finally:
             server.stop(None).wait()
-    assert "swordfish" in dump.stdout and ("is not encrypted" in dump.stderr) == warns
+    assert "swordfish" in dump.stdout and ("did not say whether" in dump.stderr) == warns
 
 
 def other_key(folder):

@@ -66,7 +66,9 @@ class Member(FirnServer):
             print(f"--- {self.directory}\n{self.log()}")
 
     def start(self, **more):
-        self.serve({**self.settings, **more}, **self.environment)
+        """A setting whose value is None is omitted."""
+        self.serve({name: value for name, value in (self.settings | more).items() if value is not None},
+                   **self.environment)
         self.await_ready()
         return self
 

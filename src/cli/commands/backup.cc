@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn backup` saves a backup of a cluster or a database, verifying it on the way.
+#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -238,6 +239,10 @@ void AddBackupCommand(const ClientRoot& root) {
     encryption::OptionalKey key;
     if (!is_plaintext) {
       FIRN_TRY_ASSIGN(key, command.store_flags().opener->ReadKey());
+      if (!key && std::getenv("FIRN_ARCHIVE_KEY_FILE") != nullptr) {  // As from a script's typo.
+        return Error{ErrorCode::kInvalidArgument,
+                     "FIRN_ARCHIVE_KEY_FILE is empty: name the key's file, or pass --plaintext"};
+      }
     }
     const auto download = [&](auto& output, std::string_view object) -> Outcome {
       EncryptedOutput encrypted(output);

@@ -159,10 +159,10 @@ Reply<bool> HasEtcdKeys(const ClientContext& context, const KeySpan& keys) {
   if (status.etcd_urls().empty()) {  // Another member may serve them, or this one did.
     v1::GetSpaceUsageRequest request;
     request.set_api(v1::API_ETCD);
-    const auto usage = context.Call(request);
-    return usage && std::ranges::any_of(usage->apis(), [](const v1::ApiSpace& space) {
-             return space.api() == v1::API_ETCD && space.total().keys() > 0;
-           });
+    FIRN_TRY_ASSIGN(const auto usage, context.Call(request));
+    return std::ranges::any_of(usage.apis(), [](const v1::ApiSpace& space) {
+      return space.api() == v1::API_ETCD && space.total().keys() > 0;
+    });
   }
   FIRN_TRY_ASSIGN(auto connection, EtcdConnection::Discover(context, context.client_options));
   bool has_keys = false;
@@ -198,8 +198,9 @@ class ObservedSink final : public transfer::RecordSink {
 
 class DumpJob {
  public:
-  DumpJob(const StoreCommand& command, const DumpFlags& flags, const ClientContext& context)
-      : command_(command), flags_(flags), context_(context) {}
+  DumpJob(const StoreCommand& command, const DumpFlags& flags, const StrictFlag& strict,
+          const ClientContext& context)
+      : command_(command), flags_(flags), strict_(strict), context_(context) {}
 
   int Run() {
     const int exit_code = context_.Report(Dump());
@@ -225,6 +226,9 @@ class DumpJob {
                                     .err = context_.streams.err};
     FIRN_TRY_ASSIGN(CommandOutput output, CommandOutput::Open(flags_.path, destination));
     output_.emplace(std::move(output));
+    if (strict_.is_set()) {  // A mere warning comes last, so that a failed dump has none.
+      FIRN_TRY(WarnOfPlaintext());
+    }
     return Write(*store, keys, options);
   }
 
@@ -286,15 +290,23 @@ class DumpJob {
     if (const std::string note = writer->Note(); !note.empty()) {
       context_.Warn(note);
     }
-    if (!output_->is_terminal()) {
-      const PlaintextFile file{flags_.path, SourceHasArchiveKey(), command_.Has(KeyFlag::kName)};
-      file.WarnIfNeeded(context_.command, context_.streams.err);
+    if (!strict_.is_set()) {
+      FIRN_TRY(WarnOfPlaintext());
     }
     output_->PrintSummary(context_.FormatResult(
         {{"file", flags_.path}, {"keys", writer->keys()}, {"size_bytes", output_->bytes()}},
         flags_.path + ": " + transfer::Counted(writer->keys(), "key") + ", " +
             text::RoundedSize(output_->bytes()) + "\n"));
     return kOk;
+  }
+
+  Result<void> WarnOfPlaintext() {
+    if (output_->is_terminal()) {
+      return {};
+    }
+    const PlaintextFile file{flags_.path, SourceHasArchiveKey(), command_.Has(KeyFlag::kName)};
+    const std::optional<std::string> warning = file.Warning();
+    return warning ? strict_.WarnOrStop(*warning, context_.streams.err) : Result<void>();
   }
 
   Reply<bool> SourceHasArchiveKey() const {
@@ -340,6 +352,7 @@ class DumpJob {
 
   const StoreCommand& command_;
   const DumpFlags& flags_;
+  const StrictFlag& strict_;
   const ClientContext& context_;
   std::optional<CommandOutput> output_;
 };
@@ -357,9 +370,9 @@ void AddDumpCommand(const ClientRoot& root) {
   flags.Declare(command);
   command.ExcludeDataFor("--no-etcd");
   command.OverrideUrlKeyspaceWith("--no-keyspaces");
-  const StrictFlag strict(command);  // A dump has no warning at which to stop.
-  command.Run([command, &flags](const ClientContext& context) -> Outcome {
-    return DumpJob(command, flags, context).Run();
+  const StrictFlag strict(command);
+  command.Run([command, &flags, strict](const ClientContext& context) -> Outcome {
+    return DumpJob(command, flags, strict, context).Run();
   });
 }
 

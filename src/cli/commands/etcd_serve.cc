@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <optional>
 #include <vector>
 
@@ -41,6 +42,14 @@ int ServeAsEtcd(const std::vector<std::string>& arguments) {
   Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
   if (!loaded) {
     return FailUsage("etcd serve", loaded.error());
+  }
+  if (const server::ArchiveConfig& archive = loaded->config.archive;
+      !archive.url.empty() && archive.key_file.empty() &&
+      std::getenv("FIRN_ARCHIVE_KEY_FILE") != nullptr) {
+    return FailUsage("etcd serve",
+                     Error{ErrorCode::kInvalidArgument,
+                           "FIRN_ARCHIVE_KEY_FILE does not apply with etcd's flags, so the archive "
+                           "would be plaintext: pass --firn-archive-key-file"});
   }
   if (invocation->action == EtcdInvocation::Action::kDryRun) {
     return ShowConfig(sources);

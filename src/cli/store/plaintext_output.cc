@@ -19,8 +19,6 @@ bool EnvironmentHasArchiveKey() {
   return !path.empty();
 }
 
-std::string NameOfCopy(const std::string& output) { return output == "-" ? "the output" : output; }
-
 }  // namespace
 
 bool DirectoryHasArchiveKey(const std::string& directory) {
@@ -59,23 +57,26 @@ client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* stat
   return answer && !answer->response.empty();
 }
 
-void WarnOfPlaintext(const std::string& command, const std::string& output, std::string_view advice,
-                     std::FILE* err) {
-  const ClientContext context{.command = command, .streams = {.err = err}};
-  context.Warn("warning: " + PlaintextWarning(NameOfCopy(output), advice));
+void PrintWarning(const std::string& command, const std::string& warning) {
+  const ClientContext context{.command = command, .streams = {}};
+  context.Warn("warning: " + warning);
 }
 
-void PlaintextFile::WarnIfNeeded(const std::string& command, std::FILE* err) const {
-  const ClientContext context{.command = command, .streams = {.err = err}};
-  const std::string start = "warning: " + NameOfCopy(path) + " is not encrypted, ";
+std::optional<std::string> PlaintextFile::Warning() const {
+  const std::string name = path == "-" ? "the output" : path;
   if (source_has_key && *source_has_key) {
-    WarnOfPlaintext(command, path, kPlaintextFileAdvice, err);
-  } else if (has_key_flag || EnvironmentHasArchiveKey()) {
-    context.Warn(start + "although a key was given: " + std::string(kPlaintextFileAdvice));
-  } else if (!source_has_key) {
-    context.Warn(start + "and the node did not say whether its data has an archive key: " +
-                 source_has_key.error().context);
+    return PlaintextWarning(name, kPlaintextFileAdvice);
   }
+  if (has_key_flag || EnvironmentHasArchiveKey()) {
+    return name +
+           " is not encrypted, although a key was given: " + std::string(kPlaintextFileAdvice);
+  }
+  if (!source_has_key) {
+    return name +
+           " is not encrypted, and the node did not say whether its data has an archive key: " +
+           source_has_key.error().context;
+  }
+  return std::nullopt;
 }
 
 }  // namespace firn::cli

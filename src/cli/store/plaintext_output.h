@@ -5,9 +5,8 @@
 // (db/directory/plaintext_warning.h).
 #pragma once
 
-#include <cstdio>
+#include <optional>
 #include <string>
-#include <string_view>
 
 #include "cli/store/client_command.h"
 #include "client/calls/retry_loop.h"
@@ -23,17 +22,16 @@ client::Reply<bool> NodeHasArchiveKey(const ClientContext& context);
 client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
                                       client::CallOptions options);
 
-// `output` names the copy, and is "-" for standard output.
-void WarnOfPlaintext(const std::string& command, const std::string& output, std::string_view advice,
-                     std::FILE* err = stderr);
+// For a command without --strict.
+void PrintWarning(const std::string& command, const std::string& warning);
 
 // The output of a command that cannot encrypt. It needs a warning unless its source is known to
 // have no key. A user who gives a key, by flag or in FIRN_ARCHIVE_KEY_FILE, expects encryption
 // whatever the source reports.
 struct PlaintextFile {
-  void WarnIfNeeded(const std::string& command, std::FILE* err = stderr) const;
+  std::optional<std::string> Warning() const;
 
-  std::string path;
+  std::string path;  // "-" for standard output.
   client::Reply<bool> source_has_key;
   bool has_key_flag = false;
 };

@@ -259,6 +259,19 @@ void FitToSocket(LoadedConfig& loaded) {
   replace_default("http-listen", config.http_listen, "");
 }
 
+// An empty flag or variable, as from a script's unset one, must not turn encryption off. A file may
+// list every setting with its default.
+Result<void> RefuseEmptyArchiveKey(const LoadedConfig& loaded) {
+  const ArchiveConfig& archive = loaded.config.archive;
+  const std::string& origin = loaded.origins.at("archive-key-file");
+  if (archive.url.empty() || !archive.key_file.empty() || origin == kDefaultOrigin ||
+      origin.starts_with("file ")) {
+    return {};
+  }
+  return InvalidConfig(origin +
+                       " is empty: name the key's file, or remove it to archive in plaintext");
+}
+
 }  // namespace
 
 std::string SettingName(std::string_view variable) {
@@ -314,6 +327,7 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
   if (IsLocalServer(loaded.config)) {
     FitToSocket(loaded);
   }
+  FIRN_TRY(RefuseEmptyArchiveKey(loaded));
   FIRN_TRY(CheckConfig(loaded.config));
   FIRN_TRY(CheckExposure(loaded.config, loaded.warnings));
   return loaded;
