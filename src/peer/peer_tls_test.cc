@@ -171,9 +171,8 @@ TEST_F(PeerTlsTest, RejectsAClientCertificate) {
   net::RawTls client(net::RawSocket::Connect(one.transport().address()),
                      Files("client", net::IssueClientCertificate(authority_, "client").value()));
   client.Write(Encode(TestHello(2, 1)));
-  const Preamble preamble = DecodePreamble(client.Read(kPreambleBytes)).value();
-  EXPECT_EQ(DecodeAnswer(client.Read(preamble.body_bytes)).value().refused->why,
-            HandshakeError::kCertificate);
+  EXPECT_EQ(client.Read(1), "");
+  one.AwaitLog("certificate purpose");
 }
 
 TEST_F(PeerTlsTest, RequiresACertificate) {

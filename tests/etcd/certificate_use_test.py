@@ -101,3 +101,10 @@ def test_a_peer_certificate_with_one_usage_runs_only_alone(tmp_path: pathlib.Pat
         assert len(wire.call("Cluster/MemberList", {})["members"]) == 1
     with member(partial) as alone:
         assert reason in alone.log()
+
+
+def test_a_client_certificate_that_names_a_host_cannot_dial_a_peer_port(tmp_path: pathlib.Path) -> None:
+    with (member(issue(tmp_path, "first", HOST)) as first,
+          connect(issue(tmp_path, "app", HOST, usages="clientAuth"), first.addresses["peer"], "http/1.1") as client,
+          pytest.raises(ssl.SSLError, match="ALERT_UNSUPPORTED_CERTIFICATE")):
+        client.recv(1)

@@ -152,9 +152,11 @@ bool IsAllowed(const X509& certificate, const TlsPolicy& policy) {
 }  // namespace
 
 bool AllowsUse(X509& certificate, CertificateUse use) {
-  const std::uint32_t wanted =
-      XKU_ANYEKU | (use == CertificateUse::kClient ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
-  return (X509_get_extended_key_usage(&certificate) & wanted) != 0;
+  const std::uint32_t usages = X509_get_extended_key_usage(&certificate);
+  const bool allows_client = (usages & (XKU_ANYEKU | XKU_SSL_CLIENT)) != 0;
+  const bool allows_server = (usages & (XKU_ANYEKU | XKU_SSL_SERVER)) != 0;
+  return (allows_client || use == CertificateUse::kServer) &&
+         (allows_server || use == CertificateUse::kClient);
 }
 
 void PrepareAuthorities(X509_STORE& authorities) {
@@ -162,6 +164,9 @@ void PrepareAuthorities(X509_STORE& authorities) {
 }
 
 bool VerifyCertificate(X509_STORE_CTX& store, CertificateUse use, const TlsPolicy& policy) {
+  if (use == CertificateUse::kMember && policy.rules == CertificateRules::kEtcd) {
+    use = CertificateUse::kClient;
+  }
   if (!policy.trusts_any_issuer && !VerifyChain(store, use, policy.rules)) {
     return false;
   }

@@ -16,7 +16,9 @@ struct x509_store_st;      // OpenSSL's X509_STORE.
 
 namespace firn::net {
 
-enum class CertificateUse : std::uint8_t { kClient, kServer };
+// A member is both a client and a server. It must prove both even where it acts as a client,
+// because a client's certificate from the same CA may name a host too. etcd asks only for kClient.
+enum class CertificateUse : std::uint8_t { kClient, kServer, kMember };
 
 // Whether its extended key usage allows that.
 bool AllowsUse(x509_st& certificate, CertificateUse use);

@@ -90,7 +90,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
     sk_X509_push(others.get(), each.get());
   }
   if (X509_STORE_CTX_init(context.get(), trusted.get(), chain.front().get(), others.get()) != 1 ||
-      !VerifyCertificate(*context, CertificateUse::kClient, policy)) {
+      !VerifyCertificate(*context, CertificateUse::kMember, policy)) {
     const int why = X509_STORE_CTX_get_error(context.get());
     if (why == X509_V_ERR_UNABLE_TO_GET_CRL) {
       return CannotVerify("the revocation list is unreadable");

@@ -31,6 +31,14 @@ TEST(CertifiedSignature, IsValidOnlyForItsMessageAndAuthority) {
   EXPECT_FALSE(CheckSignature(TestAuthority().certificate, made, "let me in"));
 }
 
+TEST(CertifiedSignature, NeedsTheUsagesOfAMemberExceptUnderTheRulesOfEtcd) {
+  const PemPair client = IssueClientCertificate(TestAuthority(), "app").value();
+  const CertifiedSignature made = SignWithCertificate(client, "text").value();
+  const std::string authority = TestAuthority().certificate;
+  EXPECT_FALSE(CheckSignature(authority, made, "text"));
+  EXPECT_TRUE(CheckSignature(authority, made, "text", {.rules = CertificateRules::kEtcd}));
+}
+
 TEST(CertifiedSignature, IsNotInvalidIfTheVerifierLacksItsFiles) {
   const CertifiedSignature made =
       SignWithCertificate(IssueNodeCertificate(TestAuthority(), {3}, {}).value(), "text").value();

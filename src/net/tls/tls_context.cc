@@ -33,12 +33,15 @@ const TlsFiles& FilesOf(const SSL_CTX& context) {
   return static_cast<const TlsSetup*>(SSL_CTX_get_ex_data(&context, SetupSlot()))->files;
 }
 
-int VerifyWithPolicy(X509_STORE_CTX* store, void* policy) {
+// `own` points to a TlsSetup.
+int VerifyWithPolicy(X509_STORE_CTX* store, void* own) {
+  const auto& setup = *static_cast<const TlsSetup*>(own);
   const auto* const connection = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
-  const auto use =
-      SSL_is_server(connection) == 1 ? CertificateUse::kClient : CertificateUse::kServer;
-  return VerifyCertificate(*store, use, *static_cast<const TlsPolicy*>(policy)) ? 1 : 0;
+  const auto of_dialler =
+      setup.role == TlsRole::kPeer ? CertificateUse::kMember : CertificateUse::kClient;
+  const auto use = SSL_is_server(connection) == 1 ? of_dialler : CertificateUse::kServer;
+  return VerifyCertificate(*store, use, setup.files.policy) ? 1 : 0;
 }
 
 // `protocol` points to a std::string. Rejects clients that offer only others, per RFC 7301.
@@ -105,7 +108,7 @@ Result<TlsContext> MakeBareContext(const TlsSetup& setup) {
   SSL_CTX_set_min_proto_version(context.get(), version_min);
   FIRN_TRY(SelectVersionsAndCiphers(*context, setup.files.policy));
   PrepareAuthorities(*SSL_CTX_get_cert_store(context.get()));
-  SSL_CTX_set_cert_verify_callback(context.get(), VerifyWithPolicy, &owned.files.policy);
+  SSL_CTX_set_cert_verify_callback(context.get(), VerifyWithPolicy, &owned);
   if (setup.client_certificates != ClientCertificates::kIgnored) {
     const bool is_required = setup.client_certificates == ClientCertificates::kRequired;
     SSL_CTX_set_verify(context.get(),
