@@ -170,7 +170,7 @@ std::function<std::vector<HealthProblem>(Audience)> NodeReporter::ProblemSource(
   };
 }
 
-NodeReport NodeReporter::ReportWithoutTables(Audience audience) const {
+NodeReport NodeReporter::ReportWithoutTables(std::optional<Audience> audience) const {
   if (std::string why = availability_.startup_status(); !why.empty()) {
     return {.version = FIRN_VERSION,
             .durability = DurabilityName(config_),
@@ -184,9 +184,8 @@ NodeReport NodeReporter::ReportWithoutTables(Audience audience) const {
     }
   }
   report.incidents = incidents_.Note(report, clock_.Now());
-  if (runtime().replica.is_auth_enabled()) {
-    report.ConcealFrom(audience);
-  }
+  report.ConcealFrom(audience.value_or(
+      runtime().replica.is_auth_enabled() ? Audience::kAnonymous : Audience::kAdministrator));
   return report;
 }
 

@@ -76,7 +76,8 @@ class NodeReporter {
   Result<MemberSummary> AskForSummary(const MemberStatus& member) const;
   std::function<rpc::HttpResponse(const rpc::HttpRequest&)> KeysPageHandler() const;
   Result<Access> IdentifyViewer(const Credentials& caller) const;
-  NodeReport ReportWithoutTables(Audience audience = Audience::kAnonymous) const;
+  // Without an audience, the report is for the pages, which ask for no login.
+  NodeReport ReportWithoutTables(std::optional<Audience> audience = std::nullopt) const;
   NodeReport ReportOfServingNode() const;
   ActivitySample ActivityTotals() const;
   void Sample();

@@ -88,7 +88,7 @@ def test_another_user_gets_only_metrics_and_health_checks(start_guarded, address
     for path, method in METHODS.items():
         if RULES[path] != "everybody":
             assert REFUSAL in caller.call(etcd if method.is_etcds else own, path).text, path
-            assert not method.json_path or REFUSAL in caller.json(etcd, path).text, path
+            assert not method.json_path or REFUSAL in caller.json(etcd, path, {}).text, path
     done = try_run("get", "--node", own, "a/key")
     assert done.returncode != 0 and REFUSAL in done.stderr
     for address, path in (pages, "/metrics"), (pages, "/readyz"), (etcd, "/health"), (etcd, "/metrics"):
@@ -96,6 +96,34 @@ def test_another_user_gets_only_metrics_and_health_checks(start_guarded, address
     assert caller.call_raw(own, "/grpc.health.v1.Health/Check", b"").is_ok
     viewer = json.loads(caller.http(pages, "GET", "/api/v1/keys").said)["viewer"]
     assert "does not know who you are" in viewer["obstacle"]
+
+
+def test_another_user_gets_no_names_from_metrics(start_node, address_as):
+    node = start_node()
+    run("put", "--create", "--keyspace", "orders", "a", "1", "--endpoints", node.addresses["client"])
+
+    def scrape(user):
+        return Caller().http(address_as(user, node.addresses["http"]), "GET", "/metrics").said
+
+    until(lambda: b'keyspace="orders"' in scrape(0), "the keyspace is measured", node)
+    metrics = scrape(NOBODY)
+    assert b"firn_keyspace_bytes{" in metrics and b"orders" not in metrics
+
+
+def test_another_user_gets_no_errors_of_the_archive(start_node, address_as, tmp_path):
+    archive = tmp_path / "private-place"
+    node = start_node(archive=archive)
+    own, other = (address_as(user, node.addresses["client"]) for user in (0, NOBODY))
+    archive.rename(tmp_path / "moved")
+    archive.touch()
+    run("put", "a", "1", "--endpoints", node.addresses["client"])
+
+    def problems(address):
+        status = Caller().call(address, "/firn.v1.ClusterService/GetStatus", {"with_problems": True})
+        return str(status.messages[0].problem_list)
+
+    until(lambda: archive.name in problems(own), "the archive fails", node)
+    assert "see the node" in problems(other) and archive.name not in problems(other)
 
 
 def test_the_user_of_the_node_its_group_and_root_get_in(start_server, address_as, tmp_path):
@@ -158,6 +186,7 @@ def test_an_exposed_cluster_forms_and_serves_once_its_machine_has_created_users(
     nodes = [first, *(start_node(join=first.addresses["client"], **exposed) for _ in range(2))]
     until(lambda: command(first, exposed, "members").stdout.count("voter") == 3, "three voters", *nodes)
     assert REFUSAL in command(first, exposed, "put", "a", "1").stderr
+    assert "create them on this machine" in first.log() and "firn put" not in first.log()
     late = nodes[-1]
     late.stop()
     enable_users(first, exposed)

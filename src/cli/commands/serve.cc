@@ -30,9 +30,11 @@
 #include "env/scheduler.h"
 #include "env/thread_scheduler.h"
 #include "net/bound_socket.h"
+#include "net/endpoint.h"
 #include "net/log.h"
 #include "server/config/config.h"
 #include "server/config/config_validation.h"
+#include "server/config/exposed_ports.h"
 #include "server/config/settings.h"
 #include "server/etcd/etcd_version.h"
 #include "server/lockout_check.h"
@@ -126,11 +128,18 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
   }
   const std::string endpoint = cluster::AdvertisedOr(config.advertise, addresses.client);
   const std::string client = endpoint + ClientTlsFlags(config);
-  std::printf(
-      "Try it from another terminal:\n"
-      "  firn put --endpoints %s greeting hello\n"
-      "  firn get --endpoints %s greeting\n",
-      client.c_str(), client.c_str());
+  if (net::IsLocal(endpoint) || server::PortForStrangers(config).empty()) {
+    std::printf(
+        "Try it from another terminal:\n"
+        "  firn put --endpoints %s greeting hello\n"
+        "  firn get --endpoints %s greeting\n",
+        client.c_str(), client.c_str());
+  } else {
+    std::printf(
+        "Clients without a certificate must log in at %s.\n"
+        "If there are no users yet, create them on this machine: docs/server/security.md\n",
+        endpoint.c_str());
+  }
   if (!server::IsLocalServer(config)) {
     std::printf(
         "Add nodes in pairs, because a cluster of two stops if either node fails:\n"
