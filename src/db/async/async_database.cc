@@ -2,6 +2,8 @@
 //
 // The public interface of firn/async.h, which forwards to the rest of this folder.
 #include <algorithm>
+#include <cstdio>
+#include <cstdlib>
 #include <utility>
 
 #include "db/async/attempts.h"
@@ -58,7 +60,8 @@ struct internal::AsyncKeyspace {
   mutable std::weak_ptr<async::SnapshotSource> last_snapshot{};
 };
 
-struct internal::AsyncAttempt {
+// A read's callback may write, so a commit waits for the callbacks of all reads.
+struct internal::AsyncAttempt : std::enable_shared_from_this<AsyncAttempt> {
   AsyncAttempt(std::weak_ptr<TransactCall> own_call,
                std::shared_ptr<async::TransactionSource> own_source)
       : call(std::move(own_call)), source(std::move(own_source)) {}
@@ -79,11 +82,21 @@ struct internal::AsyncAttempt {
     }
   }
 
+  void CommitIfDue() {
+    if (wants_commit && pending_reads == 0 && source->is_open()) {
+      has_begun_commit = true;
+      End({});
+    }
+  }
+
   template <typename T>
-  void StartRead(const AsyncKeyspace& keyspace, Task<T> task, Callback<T> done) const;
+  void StartRead(const AsyncKeyspace& keyspace, Task<T> task, Callback<T> done);
 
   const std::weak_ptr<TransactCall> call;
   const std::shared_ptr<async::TransactionSource> source;
+  std::size_t pending_reads = 0;  // Whose callbacks have not begun.
+  bool wants_commit = false;
+  bool has_begun_commit = false;
 };
 
 namespace {
@@ -139,9 +152,15 @@ std::shared_ptr<async::Source> SourceFor(const internal::AsyncKeyspace& keyspace
   return source;
 }
 
+// After a failure or a cancel, Transact reports that nothing was written, so a write may vanish.
 template <typename Write>
 void WriteIn(const internal::AsyncAttempt& attempt, const internal::AsyncKeyspace& keyspace,
              Write write) {
+  if (attempt.has_begun_commit) {
+    std::fputs("firn: a write to an AsyncTransaction would be lost: call Commit after it\n",
+               stderr);
+    std::abort();
+  }
   static_cast<void>(
       attempt.source->Write([database = keyspace.database, write = std::move(write)](
                                 Transaction& transaction) { write(transaction.For(*database)); }));
@@ -151,8 +170,16 @@ void WriteIn(const internal::AsyncAttempt& attempt, const internal::AsyncKeyspac
 
 template <typename T>
 void internal::AsyncAttempt::StartRead(const AsyncKeyspace& keyspace, Task<T> task,
-                                       Callback<T> done) const {
-  const CallId read = StartCall(keyspace, std::move(task), std::move(done));
+                                       Callback<T> done) {
+  ++pending_reads;
+  auto finish = [self = shared_from_this(), done = std::move(done)](Result<T> result) {
+    --self->pending_reads;
+    if (done) {
+      done(std::move(result));
+    }
+    self->CommitIfDue();
+  };
+  const CallId read{keyspace.loop->Start(std::move(task), std::move(finish))};
   if (const std::shared_ptr<TransactCall> alive = call.lock()) {
     alive->NoteRead(read);
   }
@@ -352,7 +379,11 @@ void AsyncTransaction::Append(std::string_view key, std::string_view bytes) cons
           });
 }
 
-void AsyncTransaction::Commit() const { attempt_->End({}); }
+void AsyncTransaction::Commit() const {
+  attempt_->wants_commit = true;
+  attempt_->CommitIfDue();
+}
+
 void AsyncTransaction::Fail(Error error) const { attempt_->End(std::move(error)); }
 
 }  // namespace firn

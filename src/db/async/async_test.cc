@@ -329,13 +329,47 @@ TEST_F(AsyncDirectory, ATransactionsCallsTakeEffectInOrder) {
     own.Put("b", "");
     own.Get("a", Note());
     own.Commit();
-    own.Put("late", "");
   };
   async_.Transact(body, Note());
   Words outcomes = RunAll();
   std::ranges::sort(outcomes);
   EXPECT_EQ(outcomes, (Words{"1 rows to a", "2", "none", "ok"}));
   EXPECT_EQ(database_.Count().value(), 2);
+}
+
+TEST_F(AsyncDirectory, ACommitWaitsForTheCallbacksOfItsReads) {
+  const auto body = [](const AsyncTransaction& own) {
+    own.Get("a", [own](const Result<Value>&) {
+      own.Get("b", [own](const Result<Value>&) { own.Put("b", ""); });
+      own.Put("a", "");
+    });
+    own.Commit();
+  };
+  async_.Transact(body, Note());
+  EXPECT_EQ(RunAll(), Words{"ok"});
+  EXPECT_EQ(database_.Count().value(), 2);
+}
+
+TEST_F(AsyncDirectory, AReadsCallbackMayFailACommitThatWaitsForIt) {
+  const auto body = [](const AsyncTransaction& own) {
+    own.Put("a", "");
+    own.Get("a", [own](const Result<Value>&) {
+      own.Fail({ErrorCode::kUnsupported});
+      own.Put("late", "");
+    });
+    own.Commit();
+  };
+  async_.Transact(body, Note());
+  EXPECT_EQ(RunAll(), Words{Show(ErrorCode::kUnsupported)});
+  EXPECT_EQ(database_.Count().value(), 0);
+}
+
+TEST_F(AsyncDirectory, AWriteAfterTheCommitAborts) {
+  std::optional<AsyncTransaction> kept;
+  async_.Transact([&](const AsyncTransaction& own) { kept.emplace(own).Commit(); }, Note());
+  EXPECT_EQ(RunAll(), Words{"ok"});
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_DEATH(kept->Put("late", ""), "would be lost");
 }
 
 TEST_F(AsyncDirectory, ATransactionThatIsDroppedFailedOrCancelledWritesNothing) {
