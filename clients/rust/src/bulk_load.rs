@@ -19,7 +19,7 @@ use crate::{Keyspace, ffi, time};
 ///     load.put(number.to_be_bytes(), "value")?;
 /// }
 /// load.finish()?;
-/// assert_eq!(db.range(..).count(), 1000);
+/// assert_eq!(db.count(..)?, 1000);
 /// # Ok::<(), firn::Error>(())
 /// ```
 #[derive(Debug)]

@@ -5,6 +5,8 @@ use std::{iter, ptr};
 
 use crate::error::{Error, Result, check};
 use crate::handle::Handle;
+use crate::iter::count_or_panic;
+use crate::keyspace::name_of;
 use crate::{ChangesCloser, Keyspace, ffi, time};
 
 /// The writes after a sequence, in order. It needs
@@ -212,9 +214,9 @@ impl Iterator for Changes<'_> {
         self.through_first_error().last()
     }
 
-    /// Stops at an error, which counts as an item.
+    /// Panics if a read fails.
     fn count(self) -> usize {
-        self.through_first_error().count()
+        count_or_panic(self)
     }
 }
 
@@ -229,7 +231,7 @@ unsafe fn copy(
     // SAFETY: Guaranteed by the caller.
     let (keyspace, key, value) = unsafe {
         (
-            String::from_utf8_lossy(ffi::bytes(entry.keyspace, entry.keyspace_size)).into_owned(),
+            name_of(ffi::bytes(entry.keyspace, entry.keyspace_size))?,
             ffi::bytes(entry.key, entry.key_size).to_vec(),
             ffi::bytes(entry.value, entry.value_size).to_vec(),
         )

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::error::{Error, Result, c_string, check};
 use crate::handle::Handle;
+use crate::keyspace::name_of;
 use crate::options::Purpose;
 use crate::pinned::take_value;
 use crate::{
@@ -75,7 +76,8 @@ impl Database {
         self.open_keyspace(name, Some(options.to_handle()?))
     }
 
-    /// Returns the sorted names of all keyspaces besides the default one.
+    /// Returns the sorted names of all keyspaces besides the default one. It fails if a name has
+    /// a zero byte or is not UTF-8.
     pub fn keyspaces(&self) -> Result<Vec<String>> {
         let mut names = ptr::null_mut();
         // SAFETY: The database is live, and the value is new.
@@ -83,7 +85,7 @@ impl Database {
             check(ffi::firn_keyspaces(self.raw(), &mut names))?;
             take_value(names).unwrap_or_default()
         };
-        Ok(String::from_utf8_lossy(&names).split_terminator('\0').map(String::from).collect())
+        names.split(|&byte| byte == 0).filter(|name| !name.is_empty()).map(name_of).collect()
     }
 
     /// Deletes a keyspace and its contents.

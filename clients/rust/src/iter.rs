@@ -8,7 +8,8 @@ use crate::{Cursor, Error, Keyspace, Result};
 /// its creation, and ends after an error. To avoid the copies, use a [`Cursor`].
 ///
 /// `last` reads one entry. `nth`, `nth_back`, `skip` and `step_by` never skip an error, but may
-/// return it twice. An error is an item, so `flatten` drops it and `count` counts it.
+/// return it twice. `count` panics at an error. For other adapters an error is an item, so
+/// `flatten` drops it.
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -33,6 +34,14 @@ pub struct Iter<'a, Source = Keyspace> {
 }
 
 type Pair = (Vec<u8>, Vec<u8>);
+
+/// For [`Iterator::count`], which cannot return an error.
+pub(crate) fn count_or_panic<T>(items: impl Iterator<Item = Result<T>>) -> usize {
+    items.fold(0, |count, item| match item {
+        Ok(_) => count + 1,
+        Err(error) => panic!("cannot count the items of a Firn iterator: {error}"),
+    })
+}
 
 impl Iter<'_> {
     /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
@@ -120,7 +129,7 @@ impl<Source> Iterator for Iter<'_, Source> {
         self.next_back()
     }
 
-    /// Reads no values. An error counts as an item, so prefer [`Keyspace::count`].
+    /// Reads no values. Panics if a read fails, whereas [`Keyspace::count`] returns the error.
     fn count(self) -> usize {
         self.keys().count()
     }
@@ -169,6 +178,11 @@ impl<Source> Iterator for Keys<'_, Source> {
 
     fn nth(&mut self, n: usize) -> Option<Self::Item> {
         Some(self.0.nth(n)?.map(|(key, _)| key))
+    }
+
+    /// Panics if a read fails, whereas [`Keyspace::count`] returns the error.
+    fn count(self) -> usize {
+        count_or_panic(self)
     }
 
     fn last(mut self) -> Option<Self::Item> {

@@ -418,3 +418,22 @@ pub(crate) unsafe fn multi_get_by(
 fn raw_at(at: At<'_>) -> *const ffi::firn_snapshot {
     at.map_or(ptr::null(), |snapshot| snapshot.raw())
 }
+
+/// Other languages can give a keyspace a name that no `String` holds.
+pub(crate) fn name_of(bytes: &[u8]) -> Result<String> {
+    str::from_utf8(bytes).map(String::from).map_err(|_| {
+        Error::unsupported(format_args!(
+            "the name of the keyspace \"{}\" is not UTF-8: move its keys to another keyspace",
+            bytes.escape_ascii()
+        ))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn no_byte_of_a_name_is_replaced() {
+        assert_eq!(super::name_of("größe".as_bytes()).unwrap(), "größe");
+        assert!(super::name_of(b"gr\xf6\xdfe").unwrap_err().to_string().contains(r"gr\xf6\xdfe"));
+    }
+}

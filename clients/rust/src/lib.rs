@@ -58,8 +58,9 @@
 //!
 //! let db = Database::in_memory()?;
 //! db.keyspace("users")?.put("1", "Alice")?;
-//! let users = rows(&db, "users")?;
-//! assert_eq!(std::thread::spawn(move || users.count()).join().unwrap(), 1);
+//! let mut users = rows(&db, "users")?;
+//! let (id, _) = std::thread::spawn(move || users.next()).join().unwrap().unwrap()?;
+//! assert_eq!(id, b"1");
 //! # Ok::<(), firn::Error>(())
 //! ```
 //!

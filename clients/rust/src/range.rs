@@ -17,14 +17,14 @@ use std::ptr;
 /// for key in ["a", "ab", "b"] {
 ///     db.put(key, "")?;
 /// }
-/// assert_eq!(db.range(..).count(), 3);
-/// assert_eq!(db.range("a".."b").count(), 2);
-/// assert_eq!(db.range(b"a"..=b"b").count(), 3);
-/// assert_eq!(db.range((Excluded("a"), Unbounded)).count(), 2);
-/// assert_eq!(db.range(firn::Prefix("a")).count(), 2);
-/// assert_eq!(db.range((firn::Prefix("a"), "ab"..)).count(), 1);
-/// assert_eq!(db.range((firn::Prefix("a"), .."ab")).count(), 1);
-/// assert_eq!(db.range((firn::Prefix("a"), "".."c")).count(), 2);
+/// assert_eq!(db.count(..)?, 3);
+/// assert_eq!(db.count("a".."b")?, 2);
+/// assert_eq!(db.count(b"a"..=b"b")?, 3);
+/// assert_eq!(db.count((Excluded("a"), Unbounded))?, 2);
+/// assert_eq!(db.count(firn::Prefix("a"))?, 2);
+/// assert_eq!(db.count((firn::Prefix("a"), "ab"..))?, 1);
+/// assert_eq!(db.count((firn::Prefix("a"), .."ab"))?, 1);
+/// assert_eq!(db.count((firn::Prefix("a"), "".."c"))?, 2);
 /// # Ok::<(), firn::Error>(())
 /// ```
 pub trait KeyRange {

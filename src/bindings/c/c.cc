@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/printable.h"
 #include "bindings/c/handles.h"
 #include "db/remote/unsupported.h"
@@ -102,6 +103,20 @@ inline std::chrono::system_clock::time_point ExpiryAt(std::uint64_t milliseconds
 // Zero means no time, so a key that expired at the start of 1970 gets a millisecond more.
 inline std::uint64_t TimeOrZero(std::optional<std::chrono::system_clock::time_point> time) {
   return time ? static_cast<std::uint64_t>(std::max(UnixTimeOf(*time), UnixTime(1)).count()) : 0;
+}
+
+inline Result<std::string> KeyspaceNamesOf(const Database& database) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, database.Keyspaces());
+  std::string text;
+  for (const std::string& name : names) {
+    if (name.contains('\0')) {
+      return Error{ErrorCode::kUnsupported,
+                   "cannot list the keyspaces, because the name " + Printable(name) +
+                       " has a zero byte: list them with 'firn keyspace list'"};
+    }
+    text.append(name).push_back('\0');
+  }
+  return text;
 }
 
 firn_error* NotAReader() {
@@ -194,13 +209,8 @@ firn_error* firn_drop_keyspace(firn_database* database, const char* name, size_t
   return ErrorOf(database->database.DropKeyspace(View(name, name_size)));
 }
 firn_error* firn_keyspaces(const firn_database* database, firn_value** names) {
-  return Give(database->database.Keyspaces(), names, [](const std::vector<std::string>& all) {
-    std::string text;
-    for (const std::string& name : all) {
-      text.append(name).push_back('\0');
-    }
-    return ValueOf(std::move(text));
-  });
+  return Give(KeyspaceNamesOf(database->database), names,
+              [](std::string text) { return ValueOf(std::move(text)); });
 }
 
 firn_error* firn_put(firn_database* database, const char* key, size_t key_size, const char* value,

@@ -668,6 +668,11 @@ int main(int argc, char** argv) {
   OK(firn_keyspaces(database, &names));
   CHECK(firn_value_size(names) == 6 && strcmp(firn_value_data(names), "users") == 0);
   firn_value_free(names);
+  firn_database* binary = NULL;
+  OK(firn_keyspace(database, "a\0b", 3, NULL, &binary));
+  FAILS(firn_keyspaces(database, &names), FIRN_UNSUPPORTED);
+  OK(firn_drop_keyspace(database, "a\0b", 3));
+  firn_database_free(binary);
   TestBatches(database, users);
   TestExpiryOfEachWrite(database);
   TestTransactions(database, users);

@@ -17,6 +17,9 @@ fn data_survives_reopening_under_a_path_that_is_not_utf8() -> Result<()> {
     let db = Database::open(&path)?;
     db.put([], [])?;
     db.keyspace("größe")?.put([0, 255], vec![7; 100_000])?;
+    db.keyspace("a\0b")?;
+    assert_eq!(failure(db.keyspaces()), Unsupported);
+    db.drop_keyspace("a\0b")?;
     assert_eq!(failure(Database::open(&path)), Busy);
     db.close()?;
 
@@ -290,7 +293,7 @@ fn changes_report_every_operation() -> Result<()> {
     assert_eq!(failure(db.changes_since(u64::MAX)?.next().unwrap()), NotFound);
     assert_eq!(failure(db.changes_since(u64::MAX)?.nth(usize::MAX).unwrap()), NotFound);
     assert_eq!(failure(db.changes_since(u64::MAX)?.last().unwrap()), NotFound);
-    assert_eq!((db.changes_since(u64::MAX)?.count(), db.changes_since(start)?.count()), (1, 6));
+    assert_eq!(db.changes_since(start)?.count(), 6);
     assert_eq!(db.changes_since(start)?.nth(2).unwrap()?.operation, expected[2]);
     Ok(())
 }

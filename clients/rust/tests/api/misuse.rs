@@ -394,7 +394,7 @@ fn oversized_keys_and_inverted_ranges_are_invalid_arguments() -> Result<()> {
             let transaction = keyspace.begin();
             write(&transaction);
             transaction.put("m", "v");
-            _ = (transaction.get("m"), transaction.range(..).count());
+            _ = (transaction.get("m"), transaction.range(..).collect::<Vec<_>>());
             transaction.commit()
         };
         let results = [

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The methods of iterators that pass over entries: what they read, and that they hide no error.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use firn::{Compression, Database, ErrorKind, Iter, Options, Result};
 
-use crate::{failure, in_memory};
+use crate::{MINUTE, failure, in_memory};
 
 type Pair = (Vec<u8>, Vec<u8>);
 
@@ -31,6 +33,7 @@ fn assert_no_error_is_skipped<T, I: DoubleEndedIterator<Item = Result<T>>>(
     for item in [failing().nth(3), failing().nth_back(3), I::last(failing())] {
         assert_eq!(failure(item.unwrap()), ErrorKind::Closed);
     }
+    assert!(catch_unwind(AssertUnwindSafe(|| failing().count())).is_err());
     for n in 1..4 {
         assert!(failing().skip(n).collect::<Result<Vec<_>>>().is_err());
         assert!(failing().rev().skip(n).take(5).collect::<Result<Vec<_>>>().is_err());
@@ -44,4 +47,11 @@ fn no_error_is_skipped() -> Result<()> {
     assert_no_error_is_skipped(|| closed.range(..));
     assert_no_error_is_skipped(|| closed.range(..).keys());
     Ok(())
+}
+
+#[test]
+#[should_panic(expected = "cannot count")]
+fn lost_changes_are_not_counted() {
+    let db = in_memory(Options::new().change_retention(MINUTE));
+    _ = db.changes_since(u64::MAX).unwrap().count();
 }
