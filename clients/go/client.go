@@ -33,6 +33,7 @@ type client struct {
 	holdRequests *places
 	largeWrites  *places
 	shared       singleflight.Group
+	lifetimes    sync.Map // Each keyspace's default in milliseconds when it was last opened, by its number.
 
 	mu       sync.Mutex
 	views    map[*view]bool // Those with a snapshot or a hold.

@@ -147,6 +147,7 @@ func (db *DB) OpenKeyspace(ctx context.Context, name string, expiry ...Expiry) (
 	if err != nil {
 		return nil, err
 	}
+	c.lifetimes.Store(info.Id.Number, info.Options.GetExpireAfterMs())
 	return &Keyspace{c, info.Id}, nil
 }
 

@@ -65,6 +65,38 @@ func TestKeysExpireAsTheirWriteOrKeyspaceSays(t *testing.T) {
 	}
 }
 
+func TestOwnWritesShowTheExpiryThatTheyWillHave(t *testing.T) {
+	t.Parallel()
+	const year = 365 * 24 * time.Hour
+	ctx, db := t.Context(), firntest.Open(t)
+	for _, k := range []*firn.Keyspace{db.Keyspace, openKeyspace(t, db, "sessions", firn.ExpireAfter(year))} {
+		must(t, k.Put(ctx, "kept", nil, firn.ExpireAfter(5*year)))
+		var shown []firn.Entry
+		must(t, k.Transact(ctx, func(tx *firn.Tx) error {
+			tx.Put("default", nil)
+			tx.Put("after", nil, firn.ExpireAfter(2*year))
+			tx.Put("never", nil, firn.NeverExpire())
+			tx.Add("added", 1, firn.ExpireAfter(3*year))
+			tx.Append("appended", nil)
+			tx.Add("kept", 1, firn.ExpireAfter(9*year))
+			tx.Append("never", nil, firn.ExpireAfter(9*year))
+			beforeAnyRead, err := tx.GetEntry(ctx, "after")
+			must(t, err)
+			shown = []firn.Entry{beforeAnyRead}
+			for entry, err := range tx.Scan(ctx, firn.Prefix("")) {
+				must(t, err)
+				shown = append(shown, entry)
+			}
+			return nil
+		}))
+		for _, own := range shown {
+			if stored, err := k.GetEntry(ctx, own.Key); err != nil || stored.Expires.Sub(own.Expires).Abs() > year/2 {
+				t.Errorf("the transaction showed %+v, and stored %+v, %v", own, stored, err)
+			}
+		}
+	}
+}
+
 func TestLargeRequestsWorkUpToTheLimits(t *testing.T) {
 	t.Parallel()
 	db, ctx := open(t, firntest.Start(t, "--value-max", "5MiB", "--batch-max", "6MiB")), t.Context()

@@ -6,8 +6,10 @@ package firn
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/tidwall/btree"
 
@@ -22,7 +24,7 @@ type ownWrite struct {
 }
 
 // applyTo takes and returns an entry whose value is nil if the key is missing.
-func (w *ownWrite) applyTo(stored Entry) Entry {
+func (w *ownWrite) applyTo(stored Entry, in *view) Entry {
 	entry := Entry{Key: stored.Key}
 	if !w.isBlind {
 		entry.Value, entry.Expires = bytes.Clone(stored.Value), stored.Expires
@@ -32,9 +34,12 @@ func (w *ownWrite) applyTo(stored Entry) Entry {
 		newestFirst = append(newestFirst, w.mutation)
 	}
 	for _, m := range slices.Backward(newestFirst) {
+		if m.GetPut() != nil || entry.Value == nil {
+			entry.Expires = in.expiryOf(m)
+		}
 		switch operation := m.Operation.(type) {
 		case *pb.Mutation_Put_:
-			entry.Value, entry.Expires = present(bytes.Clone(operation.Put.Value)), timeOf(m.GetExpiresAtMs())
+			entry.Value = present(bytes.Clone(operation.Put.Value))
 		case *pb.Mutation_Add_:
 			entry.Value = strconv.AppendInt(nil, counterIn(entry.Value)+operation.Add.Delta, 10)
 		case *pb.Mutation_Append_:
@@ -42,6 +47,22 @@ func (w *ownWrite) applyTo(stored Entry) Entry {
 		}
 	}
 	return entry
+}
+
+// expiryOf returns when a key expires that the mutation creates, if it were committed in this state.
+func (v *view) expiryOf(m *pb.Mutation) time.Time {
+	lifetimeMs := m.GetExpireAfterMs()
+	if m.Expiry == nil {
+		stored, _ := v.client.lifetimes.Load(m.Keyspace.GetNumber())
+		lifetimeMs, _ = stored.(uint64)
+	}
+	if lifetimeMs == 0 {
+		return timeOf(m.GetExpiresAtMs())
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	nowMs := cmp.Or(v.point.GetTimeMs(), uint64(time.Now().UnixMilli())) // No read may have been sent.
+	return timeOf(nowMs + min(lifetimeMs, 1<<62))
 }
 
 // counterIn follows the cluster, for which a plus sign or an overflow makes the text no number.

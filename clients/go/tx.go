@@ -17,8 +17,8 @@ import (
 // collects those writes until the commit. That applies all of them if nothing that the transaction
 // has read has changed or expired, and otherwise none. Its methods are those of a [Keyspace].
 //
-// An entry that the transaction has written has no revision yet, and shows only an expiry that it
-// has kept or that [ExpireAt] has set. A Tx is safe for concurrent use.
+// An entry that the transaction has written has no revision yet. Its lifetime starts at the commit,
+// so it shows an expiry that is slightly early. A Tx is safe for concurrent use.
 type Tx struct {
 	*transaction
 	keyspace *pb.KeyspaceId
@@ -128,7 +128,7 @@ func (tx *Tx) multiGet(ctx context.Context, keys []string) ([]Entry, error) {
 	}
 	for i, write := range writes {
 		if write != nil {
-			entries[i] = write.applyTo(entries[i])
+			entries[i] = write.applyTo(entries[i], tx.view)
 		}
 	}
 	return entries, nil

@@ -62,7 +62,7 @@ func (s *txScan) merge(ctx context.Context, part Range) bool {
 		}
 		s.visitThrough(entry.Key, 1)
 		if write := s.writes.find(entry.Key); write != nil {
-			if entry = write.applyTo(entry); entry.Value == nil {
+			if entry = write.applyTo(entry, s.tx.view); entry.Value == nil {
 				continue
 			}
 		}
@@ -101,7 +101,7 @@ func (s *txScan) emitOwn(keys Range) bool {
 			return true
 		}
 		s.visitThrough(key, 0)
-		if entry := write.applyTo(Entry{Key: key}); entry.Value != nil && !s.emit(entry) {
+		if entry := write.applyTo(Entry{Key: key}, s.tx.view); entry.Value != nil && !s.emit(entry) {
 			return false
 		}
 		if s.settings.isReverse {
