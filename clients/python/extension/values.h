@@ -34,15 +34,19 @@ inline py::object BytesOrNone(std::optional<std::string_view> text) {
   return text ? py::object(BytesOf(*text)) : py::none();
 }
 
-// "B" counts only in a memoryview, because a single time of NumPy exports an array of bytes.
+// The buffer of another type need not be all of its data, as that of a masked array shows.
 inline bool IsArrayOfNumbers(PyObject* buffer) {
+  const std::string_view type = Py_TYPE(buffer)->tp_name;
+  if (type != "memoryview" && type != "numpy.ndarray" && type != "array.array") {
+    return false;
+  }
   Py_buffer view{};
   if (SurviveExit([&] { return PyObject_GetBuffer(buffer, &view, PyBUF_FULL_RO); }) != 0) {
     throw py::error_already_set();
   }
   const std::string_view format = view.format != nullptr ? view.format : "B";
-  const std::string_view codes = PyMemoryView_Check(buffer) != 0 ? "BbhHiIlLqQefd" : "bhHiIlLqQefd";
-  const bool has_numbers = view.ndim > 0 && format.size() == 1 && codes.contains(format.front());
+  constexpr std::string_view kCodes = "bBhHiIlLqQefd";
+  const bool has_numbers = view.ndim > 0 && format.size() == 1 && kCodes.contains(format.front());
   PyBuffer_Release(&view);
   return has_numbers;
 }

@@ -3,9 +3,9 @@
 """A database in a directory or on a cluster.
 
 Keys and values are `bytes`, or `str` as UTF-8, and come back as `bytes`. An array of numbers, such
-as a NumPy vector, is stored as its `tobytes()`. A single number, and an array of objects or of
-text, raise `TypeError`. A duration is a number of seconds or a `datetime.timedelta`. Errors are
-subclasses of `firn.DatabaseError`.
+as a NumPy vector, is stored as its `tobytes()`. A single number, and an array of objects, of text
+or with masked items, raise `TypeError`. A duration is a number of seconds or a
+`datetime.timedelta`. Errors are subclasses of `firn.DatabaseError`.
 """
 import contextvars
 import datetime

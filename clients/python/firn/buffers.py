@@ -2,7 +2,8 @@
 """Decides which buffers can be a key, a value or a name, for the engine and the cluster's client.
 
 The bytes of a buffer must be its data. NumPy and ctypes also export buffers of memory addresses,
-of single numbers in the machine's byte order, and of text in UTF-32.
+of single numbers in the machine's byte order, and of text in UTF-32. The buffer of a masked array
+has arbitrary numbers in place of the missing ones.
 """
 import functools
 import re
@@ -28,11 +29,19 @@ def _problem_of(item_format: str, is_single: bool) -> str | None:
     return None
 
 
+def _problem_with_mask(buffer: Buffer) -> str | None:
+    mask = getattr(buffer, "mask", None) if hasattr(buffer, "filled") else None
+    if isinstance(mask, Buffer) and any(memoryview(mask).tobytes()):
+        return "has masked items, which would be stored as numbers: pass the result of its filled()"
+    return None
+
+
 def bytes_of_buffer(buffer: Buffer) -> bytes:
     """Copies the items in row-major order. Raises TypeError if their bytes are not their data."""
     with memoryview(buffer) as view:
         # A single time of NumPy exports an array of eight bytes.
-        if problem := _problem_of(view.format, getattr(buffer, "ndim", view.ndim) == 0):
+        is_single = getattr(buffer, "ndim", view.ndim) == 0
+        if problem := _problem_of(view.format, is_single) or _problem_with_mask(buffer):
             raise TypeError("keys, values and names must be bytes, str or an array of numbers, but "
                             f"this '{type(buffer).__name__}' object {problem}")
         return view.tobytes()

@@ -24,12 +24,23 @@ class Time(bytearray):
     ndim = 0
 
 
+class Masked(array.array):
+    """Like numpy.ma.MaskedArray, it exports its numbers without its mask."""
+    filled = array.array.tolist
+
+    def __new__(cls, mask):
+        masked = super().__new__(cls, "d", range(len(mask)))
+        masked.mask = bytes(mask)
+        return masked
+
+
 OBJECTS = (ctypes.py_object * 2)("tea", "cake")
 REFUSED = [(OBJECTS, "addresses"), (memoryview(OBJECTS), "addresses"), (Labelled(), "addresses"),
            (ctypes.c_char_p(b"tea"), "addresses"), ((ctypes.c_wchar_p * 1)("tea"), "addresses"),
            (ctypes.pointer(Point()), "addresses"), (ctypes.c_int64(18), "single number"),
            (ctypes.c_uint8(1), "single number"), (memoryview(b"1").cast("B", []), "single number"),
-           (Time(8), "single number"), (array.array("w", "tea"), "not UTF-8")]
+           (Time(8), "single number"), (array.array("w", "tea"), "not UTF-8"),
+           (Masked([False, True]), "masked items")]
 
 
 @pytest.fixture(name="database")
@@ -56,7 +67,8 @@ def test_a_buffer_whose_bytes_are_not_its_data_is_refused(buffer, reason, databa
 
 @pytest.mark.parametrize("buffer", [
     array.array("f", [1, 2]), memoryview(array.array("q", range(6)))[::2], memoryview(b"abcd")[::-1],
-    memoryview(b"abcd").cast("B", [2, 2]), Point(1, 2), (Point * 2)(), ctypes.create_string_buffer(b"tea")])
+    memoryview(b"abcd").cast("B", [2, 2]), Point(1, 2), (Point * 2)(), ctypes.create_string_buffer(b"tea"),
+    Masked([False, False])])
 def test_an_array_or_a_record_is_stored_as_its_bytes(buffer, database):
     database[buffer] = buffer
     assert database == {bytes(buffer): bytes(buffer)} and buffer in database.keys()
