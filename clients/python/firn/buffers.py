@@ -30,7 +30,7 @@ def _problem_of(item_format: str, is_single: bool) -> str | None:
 
 
 def _problem_with_mask(buffer: Buffer) -> str | None:
-    mask = getattr(buffer, "mask", None) if hasattr(buffer, "filled") else None
+    mask = getattr(buffer, "mask", None) if hasattr(type(buffer), "filled") else None
     if isinstance(mask, Buffer) and any(memoryview(mask).tobytes()):
         return "has masked items, which would be stored as numbers: pass the result of its filled()"
     return None
