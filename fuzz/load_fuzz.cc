@@ -35,6 +35,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       continue;
     }
     for (const auto format : {transfer::FileFormat::kJsonLines, transfer::FileFormat::kCsv}) {
+      // CSV has no place for the options of a dump's only keyspace.
+      if (format == transfer::FileFormat::kCsv && ("\n" + loaded.text).contains("\n[] ")) {
+        continue;
+      }
       std::string dump;
       transfer::DumpWriter writer({.format = format}, [&dump](std::string_view bytes) {
         dump += bytes;

@@ -180,9 +180,11 @@ def test_a_dump_keeps_permanent_keys_and_its_expired_rows_delete_nothing(node, t
         expired = lines_of({"key": "plain", "value": "old", "expires_at_ms": 1})
         run(*load, "--strict", given=expired, exit_code=2)
         done = run(*load, given=expired)
-        assert done.stdout == "loaded 0 keys, ignored 1 expired row\n" and '"plain"' in done.stderr
+        assert done.stdout == "loaded 0 keys, ignored 1 expired row\n"
+        assert '"plain", which a load leaves out' in done.stderr
         assert run("dump", *target).stdout == DUMP
-        run(*load, "--keyspace", "sessions", "--key", "key", "--value", "value", given=rows)
+        run(*load, "--keyspace", "sessions", "--key", "key", "--value", "value",
+            given=rows.split("\n", 1)[1])
         assert run("dump", *target, "--keyspace", "sessions").stdout.count("expires_at_ms") == 2
 
 
@@ -336,7 +338,7 @@ def test_a_stopped_nodes_store_is_read_and_never_rewritten(node, tmp_path):
         for words in ("compact", "flush", "keyspace drop users --yes", "put k v", "load -", "watch"):
             for path in (directory, store):
                 assert "belongs to a node" in run(*words.split(), "--data", path, exit_code=2).stderr
-    run("repair", store, "--to", tmp_path / "repaired")
+    run("repair", store, "--to", tmp_path / "repaired", exit_code=3)
     assert run("dump", "--data", tmp_path / "repaired").stdout == run("dump", "--data", store).stdout
 
 

@@ -138,6 +138,7 @@ def test_bad_rows_are_set_aside_with_their_origin_and_text():
     ("id,v\n1,\\N\n", "\\N", "--keep-backslashes"),
     ('id\tv\n1\t"Heroes!"\n', "Heroes!", "--quotes"),
     ('id,v\n1,"12 High St\nLeeds,UK"\n', "12 High St\nLeeds,UK", "--quotes"),
+    ('id, v\n1, "\n2, old\n3, "\n', "\n2, old\n3, ", "--quotes"),
     ("id,v\n1,'007\n", "'007", "--apostrophes keep")])
 def test_a_doubtful_cell_is_refused_until_a_flag_decides(table, value, flag):
     load = ("load", "-", "--key", "id", "--value", "v", "--data", "db")
@@ -150,8 +151,8 @@ def test_a_doubtful_cell_is_refused_until_a_flag_decides(table, value, flag):
 
 
 @pytest.mark.parametrize("given, warning, value", [
-    ("Sales,\n\nid,v\n1,a\n", "title", '{"id":"1","v":"a"}'),
-    ("id,v,v\n1,a,b\n", "repeat a name", '{"id":"1","v":"a","v_2":"b"}')])
+    ("Sales,\n\nid,v\n1,a\n", "the title above this header is not data", '{"id":"1","v":"a"}'),
+    ("id,v,v\n1,a,b\n", "columns that repeat a name", '{"id":"1","v":"a","v_2":"b"}')])
 def test_a_warning_comes_with_the_right_result_and_stops_a_strict_load(given, warning, value):
     load = ("load", "-", "--key", "id", "--data", "db")
     assert warning in firn(*load, "--strict", given=given, exit_code=2) and os.listdir() == []
@@ -160,7 +161,7 @@ def test_a_warning_comes_with_the_right_result_and_stops_a_strict_load(given, wa
 
 
 def test_a_table_for_spreadsheets_loads_back_to_the_same_cells():
-    firn("load", "-", "--key", "id", "--pad-rows", "--data", "db",
+    firn("load", "-", "--key", "id", "--pad-rows", "--apostrophes", "keep", "--data", "db",
          given="id,2024-01,note\n007,16.99,=1+1\n-2,2024-01-02,'007\n3\n")
     table = firn("dump", "--table", "--data", "db")
     assert "'=1+1" in table
@@ -247,12 +248,39 @@ def test_the_first_number_is_decimal_as_in_a_key():
     assert list(values_of("--data", "db")) == ["000000000019", "000000000100"]
 
 
-def test_a_last_row_without_a_line_end_loads_from_a_file_but_not_from_a_pipe():
+def test_a_last_row_without_a_line_end_loads_from_a_pipe_only_if_it_is_said_to_be_complete():
     write_files(rows="id,n\n1,tru")
     load = ("--key", "id", "--value", "n", "--data", "db")
-    assert "truncated" in firn("load", "-", *load, given="id,n\n1,tru", exit_code=2)
     firn("load", "rows", *load)
-    assert values_of("--data", "db") == {"1": "tru"}
+    assert "--no-final-newline" in firn("load", "-", *load, given="id,n\n2,tru", exit_code=2)
+    firn("load", "-", *load, "--no-final-newline", given=gzip.compress(b"id,n\n3,tru"))
+    assert values_of("--data", "db") == {"1": "tru", "3": "tru"}
+
+
+def test_a_dump_changes_the_lifetime_of_a_keyspace_only_if_a_flag_says_so(node):
+    hour, never = {"expire_after_ms": 3_600_000}, {"compression": "lz4"}
+    row = {"key": "k", "value": "v", "expires_at_ms": 4_102_444_800_000}
+    for store in (("--data", "db"), node.flags):
+        def lifetime(*flags, given, exit_code=0, store=store):
+            said = firn("load", "-", *store, *flags, given=lines_of(*given), exit_code=exit_code)
+            assert not exit_code or "--lifetime keep" in said or "--duplicates" in said
+            return json.loads(firn("keyspace", "list", "--json", *store)).get("expire_after_ms")
+
+        for name, flags in (({"keyspace": "s"}, ()), ({}, ("--keyspace", "s"))):
+            assert lifetime(*flags, given=[name | never]) is None
+            for stored, other in ((never, hour), (hour, never)):
+                dump, before = [name | other, name | row], firn("dump", *store)
+                lifetime(*flags, "--dry-run", given=dump, exit_code=2)
+                lifetime(*flags, given=dump, exit_code=2)
+                lifetime(*flags, given=[name | other, name | stored], exit_code=2)
+                assert firn("dump", *store) == before
+                for keeping in (("--no-expiry",), ("--lifetime", "keep")):
+                    assert lifetime(*flags, *keeping, given=dump) == stored.get("expire_after_ms")
+                assert firn("dump", *store, "--keyspace", "s").endswith(lines_of(row))
+                assert lifetime(*flags, "--lifetime", "replace", given=dump) == other.get("expire_after_ms")
+        lifetime(given=[hour, row], exit_code=2)
+        lifetime("--lifetime", "keep", given=[hour, row])
+        assert firn("dump", *store, "--no-keyspaces") == lines_of(row)
 
 
 def test_the_name_of_a_file_says_that_its_only_object_is_a_row():

@@ -146,11 +146,9 @@ Outcome ClusterLoad::Run(const ResumePoint& first, const Progress& progress) {
     FIRN_TRY(store_.CheckQuota(store_bytes_));
     FIRN_TRY(CheckRows(rows));
   }
-  if (const std::string& selected = staged_.keyspaces().front().name; !selected.empty()) {
-    if (staged_.keyspaces().front().options) {
-      FIRN_TRY(CreateKeyspaces(0, 1));
-    }
-    FIRN_TRY(store_.CreateKeyspace(selected, {}));
+  if (const transfer::StagedKeyspace& selected = staged_.keyspaces().front();
+      !selected.name.empty()) {
+    FIRN_TRY(store_.CreateKeyspace(selected.name, selected.options));
   }
   constexpr std::size_t kKeyspacesAtOnce = 128;
   for (std::size_t i = 1; i < staged_.keyspaces().size(); i += kKeyspacesAtOnce) {

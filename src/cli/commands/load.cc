@@ -21,6 +21,7 @@
 #include "cli/common/paths.h"
 #include "cli/common/progress_line.h"
 #include "cli/store/directory_opener.h"
+#include "cli/store/keyspace_catalog.h"
 #include "cli/store/store_command.h"
 #include "cli/transfer/directory_load.h"
 #include "env/posix_descriptor.h"
@@ -150,10 +151,14 @@ class LoadJob {
     }
     options_.memory_bytes = memory_bytes;
     using transfer::Duplicates;
+    using transfer::OtherLifetime;
     transfer::StagingOptions staging{
         .duplicates = flags_.duplicates == "first"  ? Duplicates::kKeepFirst
                       : flags_.duplicates == "last" ? Duplicates::kKeepLast
                                                     : Duplicates::kFail,
+        .other_lifetime = flags_.lifetime == "keep"      ? OtherLifetime::kKeep
+                          : flags_.lifetime == "replace" ? OtherLifetime::kReplace
+                                                         : OtherLifetime::kFail,
         .drops_expiry = flags_.drops_expiry,
         .is_dump = options_.is_dump(),
         .now_ms = MonotonicClock().UnixNow().count(),
@@ -201,6 +206,21 @@ class LoadJob {
         "the input has " + transfer::Counted(staged.expired_rows(), "expired row") + ", such as " +
         transfer::Quoted(staged.first_expired_key()) +
         ", which a load leaves out: add --no-expiry to load all keys without their expiry");
+  }
+
+  static Outcome CheckLifetimes(Store* store, transfer::StagedLoad& staged) {
+    if (store == nullptr || !staged.needs_stored_lifetimes()) {
+      return kOk;
+    }
+    const Reply<std::vector<WantedKeyspace>> stored = store->DescribeKeyspaces();
+    if (!stored) {
+      return LacksDatabaseService(stored) ? Outcome(kOk) : Outcome(stored.error());
+    }
+    for (const auto& [name, options] : *stored) {
+      FIRN_TRY(staged.MeetStoredLifetime(
+          name, options.expire_after.value_or(std::chrono::milliseconds(0))));
+    }
+    return kOk;
   }
 
   // A row's number does not identify it, so the row that it replaces is probably another one.
@@ -260,6 +280,9 @@ class LoadJob {
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
     FIRN_TRY(Stage(staged, staging.temp_directory));
+    if (Outcome met = CheckLifetimes(store.get(), staged); !std::holds_alternative<int>(met)) {
+      return met;
+    }
     if (flags_.is_dry_run) {
       return Preview(store.get(), staged);
     }
@@ -304,6 +327,9 @@ class LoadJob {
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
     FIRN_TRY(Stage(staged, staging.temp_directory));
+    if (Outcome met = CheckLifetimes(store.get(), staged); !std::holds_alternative<int>(met)) {
+      return met;
+    }
     if (flags_.is_dry_run) {
       return Preview(store.get(), staged);
     }

@@ -31,6 +31,8 @@ void DeclareLoadTableFlags(const Command& command, LoadFlags& flags) {
   command.Bind("--comment", flags.comment, "CSV: skip lines that begin with this, such as '#'");
   command.Bind("--trim", flags.input.trims, "CSV: remove the spaces around cells");
   command.Bind("--pad-rows", flags.input.pads_rows, "CSV: rows may omit their empty last cells");
+  command.Bind("--no-final-newline", flags.input.may_lack_last_line_end,
+               "CSV: a last row without a line end is complete");
   command
       .Bind("--apostrophes", flags.apostrophes, "CSV: those that 'firn dump' adds for spreadsheets")
       .Check(OneOf({"keep", "remove"}));
@@ -99,6 +101,9 @@ void LoadFlags::Declare(const Command& command) {
   command.Bind("--bad-rows", bad_rows_path, "Set bad rows aside in this file, and load the others");
   command.Bind("--force", may_replace, "Overwrite the file of --bad-rows");
   command.Bind("--no-expiry", drops_expiry, "Ignore the expiry times and leases of a dump");
+  command.Bind("--lifetime", lifetime, "A keyspace's default lifetime, if a dump has another")
+      .Check(OneOf({"keep", "replace"}))
+      .Excludes({"--no-expiry"});
   command.Bind("--format", format, "Format of each FILE [by its name or content]")
       .Check(OneOf({"json", "jsonl", "csv", "tsv"}));
   command.Bind("--encoding", input.encoding, "Encoding, such as windows-1252 [UTF-8]");

@@ -28,6 +28,7 @@ struct LoadFlags {
   std::string key_prefix;
   std::string first_number = "1";  // As an integer flag, leading zeros would make it octal.
   std::string duplicates = "fail";
+  std::string lifetime;
   std::string bad_rows_path;
   std::string format;
   std::uint32_t skipped_lines = 0;

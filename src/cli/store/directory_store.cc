@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "cli/common/notation.h"
 #include "cli/store/stores.h"
-#include "db/database_handle.h"
+#include "db/default_lifetime.h"
 #include "db/keyspace_options.h"
 #include "firn/reader.h"
 
@@ -33,20 +33,6 @@ Reply<WriteBatch> WriteBatchOf(std::span<const StoreEntry> entries) {
     }
   }
   return batch;
-}
-
-// The library gives each put without an expiry the default lifetime that its handle has cached.
-// This writes through a second handle that has none. The stored options do not change, so a crash
-// cannot leave the keyspace without its lifetime. That handle would not notice a concurrent drop.
-Result<void> WriteWithoutDefaultLifetime(const Database& keyspace, const WriteBatch& batch) {
-  using internal::DatabaseHandle;
-  const DatabaseHandle& handle = DatabaseHandle::Of(keyspace);
-  FIRN_TRY(handle.CheckKeyspace());
-  const DatabaseHandle without_lifetime(
-      handle.engine_reference(),
-      std::make_shared<internal::Keyspace>(handle.keyspace()->name, handle.keyspace()->number),
-      DatabaseHandle::OnDestruction::kLeavesOpen);
-  return without_lifetime.Write(batch, {});
 }
 
 class DirectoryStore final : public Store {
@@ -138,8 +124,12 @@ class DirectoryStore final : public Store {
       entries.push_back({put.key, put.value, put.expires, put.lease});
     }
     FIRN_TRY_ASSIGN(const WriteBatch batch, WriteBatchOf(entries));
-    FIRN_TRY(AsReply(keyspace_ ? WriteWithoutDefaultLifetime(*keyspace_, batch)
-                               : database()->Write(batch)));
+    if (keyspace_) {
+      FIRN_TRY_ASSIGN(Database permanent, AsReply(WithoutDefaultLifetime(*keyspace_)));
+      FIRN_TRY(AsReply(permanent.Write(batch)));
+    } else {
+      FIRN_TRY(AsReply(database()->Write(batch)));
+    }
     return std::vector(puts.size(), PutOutcome::kApplied);
   }
 

@@ -140,8 +140,8 @@ Result<void> DialectCheck::CheckLines(const TableRow& row, std::string_view text
     return {};
   }
   for (const Cell& cell : row.cells()) {
-    const bool is_prose =
-        !is_often_unquoted_ && cell.text.contains(std::string{header_.dialect.separator, ' '});
+    const bool is_prose = !is_often_unquoted_ && !header_.dialect.skips_spaces &&
+                          cell.text.contains(std::string{header_.dialect.separator, ' '});
     if (cell.is_quoted && !is_prose && CountLineEnds(cell.text) > 0 && !cell.text.contains('"')) {
       return BadInput("the quoted cell " + Quoted(cell.text) +
                       " spans lines that look like rows: " + kQuoteChoice);

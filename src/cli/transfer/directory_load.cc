@@ -2,11 +2,9 @@
 #include "cli/transfer/directory_load.h"
 
 #include <algorithm>
-#include <chrono>
-#include <memory>
 
 #include "base/check.h"
-#include "db/database_handle.h"
+#include "db/default_lifetime.h"
 #include "db/keyspace_options.h"
 #include "format/expiry.h"
 
@@ -17,17 +15,6 @@ template <typename Target>
 auto PutEntry(Target& target, const BatchEntry& entry) {
   return entry.expires ? target.Put(entry.key, entry.value, *entry.expires)
                        : target.Put(entry.key, entry.value);
-}
-
-// The library gives each put without an expiry the default lifetime that its handle has cached.
-// This handle has none. The stored options do not change, so a crash cannot lose the lifetime.
-Database WithoutDefaultLifetime(const Database& keyspace) {
-  using internal::DatabaseHandle;
-  const DatabaseHandle& handle = DatabaseHandle::Of(keyspace);
-  return Database(std::make_unique<DatabaseHandle>(
-      handle.engine_reference(),
-      std::make_shared<internal::Keyspace>(handle.keyspace()->name, handle.keyspace()->number),
-      DatabaseHandle::OnDestruction::kLeavesOpen));
 }
 
 }  // namespace
@@ -94,7 +81,7 @@ Result<void> DirectoryLoad::BeginKeyspace() {
     FIRN_TRY_ASSIGN(options_before_, StoredKeyspaceOptions(database_, staged.name));
     FIRN_TRY_ASSIGN(keyspace_, database_.Keyspace(staged.name, staged.options));
     if (staged_.ignores_lifetimes()) {
-      keyspace_ = WithoutDefaultLifetime(keyspace_);
+      FIRN_TRY_ASSIGN(keyspace_, WithoutDefaultLifetime(keyspace_));
     }
   }
   return current_ == 0 ? BeginBulkLoad() : Result<void>();

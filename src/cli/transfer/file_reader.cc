@@ -62,6 +62,7 @@ const char* GivenTableFlag(const InputOptions& options) {
       {options.has_guards.has_value(), "--apostrophes"},
       {options.comment.has_value(), "--comment"},
       {options.pads_rows, "--pad-rows"},
+      {options.may_lack_last_line_end, "--no-final-newline"},
       {options.trims, "--trim"}};
   const auto* given = std::ranges::find(flags, true, &std::pair<bool, const char*>::first);
   return given == std::end(flags) ? nullptr : given->second;

@@ -73,6 +73,7 @@ struct InputOptions {
   std::optional<std::string> comment{};  // Begins comment lines. If empty, there are none.
   bool trims = false;
   bool pads_rows = false;
+  bool may_lack_last_line_end = false;  // Even where that suggests a truncated file.
 
   // For the window of zstd, and for transposing.
   std::size_t memory_bytes = std::size_t{64} << 20;

@@ -4,6 +4,7 @@
 // is the expiry, the lease, its TTL and the origin as varints, and then the record's value.
 #include "cli/transfer/staged_load.h"
 
+#include <algorithm>
 #include <bit>
 #include <chrono>
 
@@ -19,6 +20,12 @@ constexpr std::size_t kNumberBytes = sizeof(std::uint32_t);
 Error TooLarge(const char* what, std::size_t bytes, std::size_t limit) {
   return BadInput(std::string("the ") + what + " has " + std::to_string(bytes) +
                   " bytes, but the limit is " + std::to_string(limit));
+}
+
+std::string DescribeLifetime(std::chrono::milliseconds lifetime) {
+  return lifetime.count() == 0
+             ? "no default lifetime"
+             : "a default lifetime of " + std::to_string(lifetime.count()) + " ms";
 }
 
 }  // namespace
@@ -55,18 +62,59 @@ Result<std::uint32_t> StagedLoad::NumberOfKeyspace(std::string_view name) {
 
 Result<void> StagedLoad::AddKeyspace(std::string_view name, const KeyspaceOptions& options) {
   if (name.empty() && options_.keyspace.empty()) {  // Only a keyspace has options.
-    if (options.expire_after && !options_.drops_expiry) {
+    if (options.expire_after && !options_.drops_expiry &&
+        options_.other_lifetime != OtherLifetime::kKeep) {
       return BadInput(
-          "the dump is of a keyspace with a default lifetime, which only a keyspace can keep: add "
-          "--keyspace, or --no-expiry");
+          std::string("the dump has a default lifetime, which only a keyspace can have: add ") +
+          (options_.target == LoadTarget::kEtcd ? "--no-expiry"
+                                                : "--keyspace, or --lifetime keep") +
+          " to load only its keys");
     }
     return {};
   }
   FIRN_TRY_ASSIGN(const std::uint32_t number, NumberOfKeyspace(name));
-  keyspaces_[number].options = options;
-  // A keyspace that is declared without a lifetime loses the one that it has.
-  if (options_.drops_expiry || !options.expire_after) {
-    keyspaces_[number].options.expire_after = std::chrono::milliseconds(0);
+  KeyspaceOptions declared = options;
+  // A line without a lifetime declares that the keyspace has none.
+  declared.expire_after = options.expire_after.value_or(std::chrono::milliseconds(0));
+  if (options_.drops_expiry) {
+    declared.expire_after.reset();
+  }
+  StagedKeyspace& keyspace = keyspaces_[number];
+  if (keyspace.options.expire_after && keyspace.options.expire_after != declared.expire_after) {
+    if (options_.duplicates == Duplicates::kFail) {
+      return BadInput("an earlier line gives the keyspace " + Quoted(keyspace.name) +
+                      " another default lifetime: choose one with --duplicates first or last");
+    }
+    if (options_.duplicates == Duplicates::kKeepFirst) {
+      return {};
+    }
+  }
+  keyspace.options = declared;
+  return {};
+}
+
+bool StagedLoad::needs_stored_lifetimes() const {
+  return options_.other_lifetime != OtherLifetime::kReplace &&
+         std::ranges::any_of(keyspaces_, [](const StagedKeyspace& keyspace) {
+           return keyspace.options.expire_after.has_value();
+         });
+}
+
+// The programs that write to a keyspace rely on its lifetime, or on its having none.
+Result<void> StagedLoad::MeetStoredLifetime(std::string_view name,
+                                            std::chrono::milliseconds stored) {
+  StagedKeyspace& keyspace = keyspaces_[IndexOf(name)];
+  const std::chrono::milliseconds declared = keyspace.options.expire_after.value_or(stored);
+  if (keyspace.name != name || declared == stored) {
+    return {};
+  }
+  if (options_.other_lifetime == OtherLifetime::kFail) {
+    return BadInput("the keyspace " + Quoted(name) + " has " + DescribeLifetime(stored) +
+                    ", but the dump has " + DescribeLifetime(declared) +
+                    ": add --lifetime keep, or --lifetime replace to change it for later writes");
+  }
+  if (options_.other_lifetime == OtherLifetime::kKeep) {
+    keyspace.options.expire_after.reset();
   }
   return {};
 }

@@ -4,6 +4,7 @@
 // the target see any of it.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -19,6 +20,8 @@ namespace firn::transfer {
 
 enum class LoadTarget : std::uint8_t { kDirectory, kFirn, kEtcd };
 enum class Duplicates : std::uint8_t { kFail, kKeepFirst, kKeepLast };
+// What becomes of the target's default lifetime if the file declares another one.
+enum class OtherLifetime : std::uint8_t { kFail, kKeep, kReplace };
 
 struct StagingOptions {
   LoadTarget target = LoadTarget::kDirectory;
@@ -26,6 +29,7 @@ struct StagingOptions {
   std::string_view reserved_prefix{};  // Of the keys that a cluster keeps for itself.
   std::size_t keyspace_name_bytes_max = kKeyBytesMax - kKeyspacePrefixBytes;
   Duplicates duplicates = Duplicates::kFail;
+  OtherLifetime other_lifetime = OtherLifetime::kFail;
   bool drops_expiry = false;
   bool is_dump = true;      // No flag can then change the keys, and each row states its expiry.
   std::int64_t now_ms = 0;  // Rows that have expired by then are left out.
@@ -48,6 +52,10 @@ class StagedLoad final : public RecordSink {
   SortSize size() const { return sorter_.size(); }
   // Sorts, and finds duplicate keys and expired rows.
   Result<void> Finish();
+  // Whether the load would set a default lifetime that the options do not allow it to replace.
+  bool needs_stored_lifetimes() const;
+  // Takes the default lifetime, or 0, of a keyspace that the target already has.
+  Result<void> MeetStoredLifetime(std::string_view name, std::chrono::milliseconds stored);
 
   // These are for after Finish. Records come in the order of keyspaces(), and then of their keys.
   Result<void> ForEach(const RecordVisitor& visit);

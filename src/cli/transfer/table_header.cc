@@ -387,6 +387,13 @@ Result<void> ReportRepeatedNames(const TextInput& input, const TableHeader& head
                    ": to choose their names, replace the header with --skip and --columns");
 }
 
+// A number confirms no header, because "--key 1" may mean a position and match a cell of data.
+bool ConfirmsHeader(const InputOptions& options) {
+  return std::ranges::any_of(WantedColumns(options), [](const std::string& name) {
+    return name.find_first_not_of("0123456789") != name.npos;
+  });
+}
+
 // Without a name to look for, nothing tells a header from a title or a row of data.
 Result<void> CheckUnnamedHeader(const TextInput& input, const TableHeader& header,
                                 const InputOptions& options) {
@@ -438,7 +445,7 @@ Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& option
   if (found.header.written_names.empty()) {
     NameColumns(found.header, input.text().substr(found.bytes), options);
   }
-  if (options.columns.empty() && !options.names_column()) {
+  if (options.columns.empty() && !ConfirmsHeader(options)) {
     if (const Result<void> checked = CheckUnnamedHeader(input, found.header, options); !checked) {
       return input.Locate(checked.error());
     }

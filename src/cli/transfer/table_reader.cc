@@ -130,10 +130,10 @@ class TableReader {
       }
       markers_of_rows_.insert(marker);
     }
-    if ((is_short || options_.is_stream) && !HasLineEnd()) {
-      return BadInput(std::string("the last row has no line end, and may be truncated: if it is "
-                                  "complete, end the line, as 'awk 1' does") +
-                      (is_short ? "" : ", or load a file instead of a pipe"));
+    if ((is_short || options_.is_stream) && !HasLineEnd() && !options_.may_lack_last_line_end) {
+      return BadInput(
+          "the last row has no line end, and may be truncated: add --no-final-newline if it is "
+          "complete");
     }
     return check_.Check(row_, row_text());
   }
