@@ -49,14 +49,15 @@ def test_a_batch_keeps_escapes_and_keys_that_look_like_comments(user):
 
 
 @follows(*hints("cli/commands/batch.cc", "--at-once"))
-def test_a_batch_beyond_the_limits_writes_nothing_until_it_is_split(user):
+@pytest.mark.parametrize("count, value_bytes", [(129, 1), (30, 100_000)])
+def test_a_batch_beyond_the_limits_writes_nothing_until_it_is_split(user, count, value_bytes):
     user.serve_sample()
-    keys = [f"k{number}" for number in range(129)]
-    lines = "".join(f"put {key} v\n" for key in keys)
+    keys, value = [f"k{number}" for number in range(count)], "v" * value_bytes
+    lines = "".join(f"put {key} {value}\n" for key in keys)
     flag = re.search(r"--at-once \d+", user.fail("firn batch --etcd", lines))[0]
     user.check_cluster()
     user.run(f"firn batch --etcd {flag}", lines)
-    user.check_cluster(etcd_changes={name: row for key in keys for name, row in put(key, "v").items()})
+    user.check_cluster(etcd_changes={name: row for key in keys for name, row in put(key, value).items()})
 
 
 @follows(*hints("cli/commands/batch.cc", "firn load"))
@@ -181,6 +182,20 @@ def test_a_nodes_directory_becomes_a_new_cluster(user):
     user.start(quoted(user.run(f"{recover} --yes"), "firn serve"))
     user.serve("second", "--join 127.0.0.1:7101 --bootstrap majority", host=2)
     user.check_cluster(flags="--node 127.0.0.2:7101")
+
+
+@follows(*hints("cli/commands/repair.cc", "firn recover", "--to"))
+def test_a_repair_of_a_nodes_store_leads_to_the_writes_of_its_log(user):
+    node = user.serve_sample()
+    user.run("firn put a 1")
+    node.process.kill()
+    node.process.wait()
+    assert "the Raft log is not read" in user.run("firn verify node")
+    repair = user.attempt("firn repair node/store-* --to salvaged")
+    assert repair.returncode == 3 and "nothing is lost" not in repair.stdout
+    user.run(f"{quoted(repair.stdout, 'firn recover')} --yes")
+    user.serve("NEW")
+    user.check_cluster(put("a", "1"))
 
 
 @follows(*hints("cli/commands/serve.cc", "firn put", "firn serve", "--join", "--bootstrap"))

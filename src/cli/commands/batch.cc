@@ -58,8 +58,9 @@ Outcome SendBatches(const ClientContext& context, Store& store,
     const Reply<WriteOutcome> written = store.Write(batch);
     if (!written) {
       client::Failure failure = written.error();
-      if (!at_once && failure.kind == client::FailureKind::kInvalid &&
-          FirstBatch(operations, usual).size() < batch.size()) {
+      const bool may_be_too_large = failure.kind == client::FailureKind::kInvalid ||
+                                    failure.cause == rpc::Cause::kMessageTooLarge;
+      if (!at_once && may_be_too_large && FirstBatch(operations, usual).size() < batch.size()) {
         failure.context += "; if the input is too large for one atomic write, pass --at-once " +
                            std::to_string(usual.entries) + " to split it";
       }
