@@ -49,7 +49,8 @@ def test_a_keyspace_moves_to_etcds_api_under_a_prefix(user):
     user.serve_sample()
     user.fail("firn dump --no-etcd | firn load - --etcd")
     copy = "firn dump --keyspace cache | firn load - --etcd --key-prefix cache/"
-    user.fail(copy)
+    assert "--no-expiry" in user.fail(copy)  # For the keyspace's lifetime.
+    user.fail(f"{copy} --lifetime keep")  # For the expiry of its keys.
     user.run(f"{copy} --no-expiry")
     user.check_cluster(etcd_changes=put("cache/page:1", "<p>"))
 

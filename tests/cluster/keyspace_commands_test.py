@@ -274,7 +274,7 @@ def test_a_dump_says_what_its_user_may_not_read(node):
     done = node.firn("dump", *ann, exit_code=2)
     assert "keyspaces that this user may not read" in done.stderr and done.stdout == ""
     assert node.firn("dump", "--no-keyspaces", *ann).stdout == node.firn("dump", "--no-keyspaces", *root).stdout
-    assert "permission denied" in node.firn("dump", *bob, exit_code=4).stderr
+    assert "permission denied" in node.firn("dump", "--keyspace", "sessions", *bob, exit_code=4).stderr
 
 
 def test_an_undo_keeps_keyspaces_apart_and_restores_expiry_and_counters(node):
