@@ -38,10 +38,12 @@ void DisablePickling(const py::module_& module) {
 }
 
 // pybind11's error for a wrong call quotes the arguments, which may hold a password or a key.
-void HideWrongArguments(py::module_& module, const char* name) {
+template <typename Scope>
+void HideWrongArguments(Scope& scope, const char* name) {
+  const py::object signature = scope.attr(name).attr("__doc__").attr("strip")();
   const std::string text = std::string(name) + "(): incompatible function arguments: call " +
-                           module.attr(name).attr("__doc__").attr("strip")().cast<std::string>();
-  module.def(name, [text](const py::args&, const py::kwargs&) { throw py::type_error(text); });
+                           signature.cast<std::string>();
+  scope.def(name, [text](const py::args&, const py::kwargs&) { throw py::type_error(text); });
 }
 
 }  // namespace
@@ -66,6 +68,9 @@ PYBIND11_MODULE(_engine, module) {
        {"open", "open_reader", "destroy", "restore", "list_archive", "verify_archive",
         "rotate_archive_key", "open_archive_reader", "restore_archive", "open_archive_at"}) {
     firn::python::HideWrongArguments(module, name);
+  }
+  for (const char* const name : {"backup", "checkpoint"}) {
+    firn::python::HideWrongArguments(database, name);
   }
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).
   for (const char* const used :

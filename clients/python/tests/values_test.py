@@ -96,3 +96,10 @@ def test_no_repr_of_a_client_shows_a_secret():
     for options in (firn.Options(token="secret"), firn.Options(user="ann", password="secret"),
                     firn.Options(tls=firn.Tls(certificate=pem, key=pem))):
         assert "secret" not in repr(options)
+
+
+def test_a_wrong_call_for_a_copy_quotes_no_key(database):
+    for copy in database.backup, database.checkpoint:
+        with pytest.raises(TypeError, match="incompatible") as refusal:
+            copy("folder", archive_key=b"secret")
+        assert "secret" not in repr(refusal.value)
