@@ -94,7 +94,11 @@ std::optional<Snapshot> Engine::SnapshotAt(SequenceNumber sequence) const {
 Result<RangeEstimate> Engine::Estimate(const ScanOptions& range) const {
   FIRN_TRY(CheckOpen());
   FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
-  return EstimateRange(*CurrentViewReference(), bounds);
+  const std::shared_ptr<const View> view = CurrentViewReference();
+  if (view->follow_error != nullptr) {
+    return *view->follow_error;
+  }
+  return EstimateRange(*view, bounds);
 }
 
 Result<void> Engine::SetOptions(const MutableOptions& changed) {

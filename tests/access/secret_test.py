@@ -39,7 +39,7 @@ def test_only_the_owner_can_read_data_backups_and_exports(start_guarded, tmp_pat
     guarded.must(OWN_STORAGE + "FlushMemTable")
     firn(guarded, "backup", tmp_path / "backup", "--endpoints", guarded.own)
     firn(guarded, "etcd", "export", tmp_path / "export", "--endpoint", guarded.etcd,
-         "--user", f"root:{PASSWORD}")
+         "--only-etcd", "--user", f"root:{PASSWORD}")
     firn(guarded, "restore", tmp_path / "backup", "--data", tmp_path / "restored")
     made = [tmp_path / "backup", tmp_path / "export"]
     for folder in (guarded.nodes[0].directory / "data", tmp_path / "restored"):

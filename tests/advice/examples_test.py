@@ -11,7 +11,7 @@ import pytest
 import finding
 from import_rocksdb_test import RocksDB
 from mixed_sample import Lifetime
-from user import ETCD_KEYS, changed, follows, gone, needs_etcd, put
+from user import ETCD_KEYS, changed, follows, gone, hints, needs_etcd, put
 
 ROW = '{"id":"7","name":"Ann"}'
 FILES = {"photo.jpg": "JFIF\0\n", "operations.txt": "put a 1\ndel counter\n",
@@ -239,14 +239,17 @@ def test_a_snapshot_moves_etcds_keys(user):
 
 
 @needs_etcd
-@follows(EXPORT := "firn etcd export firn.db && etcdutl snapshot restore firn.db --data-dir new.etcd")
+@follows(EXPORT := "firn etcd export firn.db && etcdutl snapshot restore firn.db --data-dir new.etcd",
+         *hints("cli/commands/etcd_export.cc", "--only-etcd"))
 def test_etcd_serves_an_export_but_never_an_earlier_one(user):
     user.stand_ins["etcdutl"] = "etcdctl"  # Debian's etcd has only this one.
     node = user.serve_sample()
-    user.run("firn etcd export firn.db; firn put --etcd /app/config green")
-    user.fail(EXPORT)
+    assert "--only-etcd" in user.fail(EXPORT)  # The sample has keys of firn.v1.
+    user.run("firn etcd export firn.db --only-etcd; firn put --etcd /app/config green")
+    export = EXPORT.replace("export", "export --only-etcd")
+    user.fail(export)
     user.run("test ! -e new.etcd; rm firn.db")
-    user.run(EXPORT)
+    user.run(export)
     node.stop()
     user.start("etcd --data-dir new.etcd", "firn count --etcd-endpoint 127.0.0.1:2379")
     assert user.data("--etcd-endpoint 127.0.0.1:2379") == changed(ETCD_KEYS, put("/app/config", "green"))

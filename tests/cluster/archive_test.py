@@ -23,3 +23,19 @@ def test_a_delete_is_undone_and_a_destroyed_machine_is_restored(tmp_path):
     shutil.rmtree(node.directory)
     assert ": whole, " in run("archive", "verify", archive).stdout
     assert restored(tmp_path / "newest", archive) == undone
+
+
+def test_only_a_named_retention_shortens_that_of_the_archive(tmp_path):
+    kept = f"keeping the archive's retention of {90 * 86_400} s: to shorten it, set archive-retention"
+    with Member(tmp_path / "node", tmp_path / "archive") as node:
+        def keeps_longer(**settings):
+            before = node.log().count(kept)
+            node.start(**settings).put({"k": "v"})
+            node.await_archived()
+            node.stop()
+            return node.log().count(kept) > before
+
+        assert not keeps_longer(archive_retention="90d")
+        assert keeps_longer() and keeps_longer()
+        assert not keeps_longer(archive_retention="7d")
+        assert not keeps_longer()

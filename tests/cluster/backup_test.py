@@ -167,6 +167,6 @@ async def test_data_rebuilt_by_root_belongs_to_the_service_user(
     run("restore", tmp_path / "backup", "--data", tmp_path / "restored")
     run("restore", tmp_path / "backup", "--data", tmp_path / "home/data")
     run("recover", tmp_path / "restored", "--to", tmp_path / "recovered", "--yes")
-    run("repair", tmp_path / "restored/store-1", "--to", tmp_path / "repaired")
+    run("repair", tmp_path / "restored/store-1", "--to", tmp_path / "repaired", exit_code=3)
     assert [path.name for path in tmp_path.rglob("*")
             if (path.stat().st_uid, path.stat().st_gid) != service] == ["backup"]

@@ -466,6 +466,7 @@ TEST_F(Readers, FailTheirReadsWhileTheyCannotFollow) {
   reader.CatchUp().value();
   const Database dropped = reader.database().Keyspace("dropped").value();
   const Snapshot before = reader.database().TakeSnapshot();
+  ChangeStream changes = reader.database().ChangesSince(before.sequence()).value();
   reader.files().Plant({.kind = OperationKind::kRead, .for_ever = true});
   database.Put("k", "new").value();
   database.DropKeyspace("dropped").value();
@@ -476,6 +477,9 @@ TEST_F(Readers, FailTheirReadsWhileTheyCannotFollow) {
   const std::vector<std::string_view> keys = {"k"};
   EXPECT_EQ(CodeOf(reader.database().Get("k")), ErrorCode::kUnavailable);
   EXPECT_EQ(CodeOf(reader.database().MultiGet(keys)), ErrorCode::kUnavailable);
+  EXPECT_EQ(CodeOf(reader.database().Estimate("", "z")), ErrorCode::kUnavailable);
+  EXPECT_EQ(CodeOf(reader.database().Keyspaces()), ErrorCode::kUnavailable);
+  EXPECT_EQ(CodeOf(changes.Next()), ErrorCode::kUnavailable);
   Iterator rows = reader.database().NewIterator();
   rows.SeekToFirst();
   EXPECT_FALSE(rows.valid());

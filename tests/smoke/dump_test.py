@@ -5,6 +5,7 @@ import pathlib
 
 import pytest
 
+from late_proxy import LateProxy
 from program import run
 from servers import Firn
 
@@ -29,7 +30,7 @@ def _cluster():
 def test_a_loaded_table_comes_back_from_every_store(cluster):
     pathlib.Path("people.csv").write_text(PEOPLE)
     for store in (("--data", "db"), cluster, (*cluster, "--etcd")):
-        run("load", "people.csv", "--key", "id", *store)
+        run("load", "people.csv", "--key", "id", "--apostrophes", "keep", *store)
         done = run("dump", "--table", "--plain", *store)
         assert done.stdout == PEOPLE
         values = run("dump", "--values", *store).stdout
@@ -77,6 +78,33 @@ def test_etcds_keys_count_also_on_a_node_that_does_not_serve_them():
         node.await_ready()
         done = run("dump", "--endpoints", node.addresses["client"], exit_code=2)
     assert "--no-etcd" in done.stderr
+
+
+def test_a_dump_refuses_if_it_cannot_count_etcds_keys():
+    with Firn(tick="10ms") as node:
+        node.stop()
+        node.serve({"tick": "10ms"})
+        node.await_ready()
+        with LateProxy(node.addresses["client"]) as proxy:
+            run("dump", "--node", proxy.address)
+            proxy.plan("GetSpaceUsage", "unimplemented")
+            done = run("dump", "--node", proxy.address, exit_code=2)
+    assert "cannot tell" in done.stderr and "--no-etcd" in done.stderr
+
+
+@pytest.mark.parametrize("keyspace", [(), ("--keyspace", "s")])
+def test_an_export_does_not_pass_over_the_keys_of_firn(keyspace):
+    with Firn(tick="10ms") as node:
+        cluster = ("--endpoints", node.addresses["client"])
+        run("put", "--etcd", "e", "1", *cluster)
+        run("load", "-", *cluster, given='{"keyspace":"s"}\n')
+        run("etcd", "export", "whole.db", *cluster)
+        run("put", "k", "v", *keyspace, *cluster)
+        for words in (("etcd.db", *cluster), ("-", "--endpoint", node.address)):
+            done = run("etcd", "export", *words, exit_code=1)
+            assert "--only-etcd" in done.stderr and done.stdout == ""
+        assert os.listdir() == ["whole.db"]
+        run("etcd", "export", "etcd.db", "--only-etcd", *cluster)
 
 
 def test_a_dump_of_one_keyspace_keeps_its_options(cluster):

@@ -176,7 +176,7 @@ def test_a_password_logs_in_to_both_apis(node):
     run("put", "--etcd", "e", "1", FIRN_ENDPOINTS=node.url)
     assert run("count", "--etcd", FIRN_ENDPOINTS=node.url).stdout == "1\n"
     assert "e" in run("watch", "--etcd", "--from-revision", 1, "--limit", 1, FIRN_ENDPOINTS=node.url).stdout
-    run("etcd", "export", "snapshot", "--endpoints", node.url)
+    run("etcd", "export", "snapshot", "--only-etcd", "--endpoints", node.url)
     token = run("etcd", "token", "--endpoints", node.url).stdout.strip()
     run("get", "dsn", "--endpoints", node.addresses["client"], "--token", token)
 

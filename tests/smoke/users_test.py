@@ -85,7 +85,7 @@ def test_users_apply_to_both_apis_over_tls(tmp_path):
                            FIRN_CLIENT_TLS_KEY=tmp_path / "client.key")
         assert 'common name "firn client" is not a user' in certified("get k", 4)
         assert "common name is not a user" in certified("get --etcd k", 4)
-        root(f"etcd export {tmp_path}/snapshot")
+        root(f"etcd export {tmp_path}/snapshot --only-etcd")
         root("auth disable")
         assert json.loads(anybody("auth status --json")) == {"enabled": False}
 

@@ -326,9 +326,11 @@ Result<void> Archiver::RunClaim() {
   if (const auto kept = claimed.manifest.retention;
       kept != state_.setup.archive.options.retention &&
       state_.setup.archive.retention_choice != RetentionChoice::kNone) {
-    state_.Report({ArchiveNotice::Kind::kNote,
-                   "keeping the archive's retention of " + std::to_string(kept.count()) +
-                       " s: to shorten it, set the option archive_retention"});
+    state_.Report(
+        {ArchiveNotice::Kind::kNote,
+         "keeping the archive's retention of " + std::to_string(kept.count()) +
+             " s: to shorten it, set " +
+             (state_.setup.is_replica() ? "archive-retention" : "the option archive_retention")});
   }
   state_.log.Start(claimed.seal, claimed.authorship);
   base_lane_.Start(claimed);

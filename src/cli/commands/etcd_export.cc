@@ -14,6 +14,22 @@
 #include "firn/result.h"
 
 namespace firn::cli {
+namespace {
+
+Result<void> RefuseFirnKeys(EtcdConnection& connection) {
+  const Reply<bool> has_keys = connection.HasFirnKeys();
+  if (!has_keys) {
+    return AsError(has_keys.error());
+  }
+  if (*has_keys) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "firn.v1 has keys, which a snapshot of etcd leaves out: save all keys with 'firn "
+                 "backup', or add --only-etcd"};
+  }
+  return {};
+}
+
+}  // namespace
 
 void AddEtcdExportCommand(const Command& parent) {
   const Command command = parent.Add("export", "Save a snapshot that etcd can restore",
@@ -21,15 +37,18 @@ void AddEtcdExportCommand(const Command& parent) {
   firn etcd export firn.db && etcdutl snapshot restore firn.db --data-dir new.etcd
 
 The snapshot has etcd's keys, their history since the last compaction, leases, users and roles. It
-has neither alarms nor the keys of firn.v1. The node must serve etcd's API. If authentication is
-enabled, log in with the root role.
+has no alarms. It cannot hold the keys of firn.v1, so the export fails if there are any, unless you
+add --only-etcd. The node must serve etcd's API. If authentication is enabled, log in with the root
+role.
 
 The node scans the keys once, and then streams the snapshot without a temporary file. It needs
 memory for each key, and keeps compacted history until the stream ends. The export fails if the node
 waits a minute for memory or for the client.)");
   const auto& path = command.Required("FILE", "Output file, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
+  const bool& omits_firn = command.Flag("--only-etcd", "Export even if firn.v1 has keys");
   RunLoggedIn(command, std::chrono::seconds(30), [&](EtcdConnection& connection) -> Result<int> {
+    FIRN_TRY(omits_firn ? Result<void>() : RefuseFirnKeys(connection));
     FIRN_TRY_ASSIGN(CommandOutput file,
                     CommandOutput::Open(path, {.may_replace = force, .is_binary = true}));
     etcdserverpb::SnapshotResponse response;
@@ -44,7 +63,9 @@ waits a minute for memory or for the client.)");
     FIRN_TRY(read ? appended : AsError(read.error()));
     FIRN_TRY(file.Finish());
     file.PrintSummary(path + ": revision " + std::to_string(response.header().revision()) + "\n");
-    PlaintextFile{path, connection.HasArchiveKey()}.WarnIfNeeded("etcd export");
+    if (const auto warning = PlaintextFile{path, connection.HasArchiveKey()}.Warning()) {
+      PrintWarning("etcd export", *warning);
+    }
     return kOk;
   });
   command.argument("--timeout")

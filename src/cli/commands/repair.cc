@@ -119,17 +119,24 @@ int RunRepair(const std::string& from, const std::string& to) {
   const Options options =
       ApplyRecordedOptions(ReadRecordedOptions(*PosixFileSystem(), from), {}).value_or(Options{});
   Progress progress(*signals);
-  const Result<RepairReport> report = Repair(RepairRequest{.files = PosixFileSystem(),
-                                                           .from = original.string(),
-                                                           .to = target,
-                                                           .seed = EntropySeed(),
-                                                           .on_progress = std::ref(progress),
-                                                           .options = options});
+  Result<RepairReport> report = Repair(RepairRequest{.files = PosixFileSystem(),
+                                                     .from = original.string(),
+                                                     .to = target,
+                                                     .seed = EntropySeed(),
+                                                     .on_progress = std::ref(progress),
+                                                     .options = options});
   progress.End();
   if (report) {
+    if (const std::string node = original.parent_path().string();
+        RequireSource(node, PathKind::kNode)) {
+      report->losses.push_back(
+          "any writes since the store's last flush, which only the Raft log has: if the store is "
+          "intact, run 'firn recover " +
+          node + " --to NEW' to keep them");
+    }
     const int exit_code = Report(to, *report);
     if (DirectoryHasArchiveKey(from)) {
-      WarnOfPlaintext(kRepairVerb, to, kPlaintextDirectoryAdvice);
+      PrintWarning(kRepairVerb, PlaintextWarning(to, kPlaintextDirectoryAdvice));
     }
     const Result<void> transferred = TransferOwnership(target, owner);
     return transferred ? exit_code : Fail(kRepairVerb, transferred.error());
@@ -155,8 +162,9 @@ manifest, table or log segment. Reports each loss by file, offset and key range.
 and must not be in use. The target must be missing or empty, and needs about as much space as DIR.
 A repair can write larger files than it reads, so leave room for them.
 
-If the manifest is lost, deleted keys may reappear, which counts as a loss. The repaired database
-needs a new prefix for its archive, and the archive's key if the original had one.
+If the manifest is lost, deleted keys may reappear. A node's store lacks the writes that are only in
+the Raft log. Both count as a loss. The repaired database needs a new prefix for its archive, and the
+archive's key if the original had one.
 
 Exit codes: 0 no data lost, 3 repaired with the listed losses, 1 failure (output removed).)");
   const auto& from = DirectoryArgument(repair, "Directory of the corrupt database");

@@ -50,8 +50,10 @@ int Verify(const std::string& path, const DirectoryOpener& opener, bool shows_pr
   for (const LevelInfo& level : (*engine)->Levels()) {
     tables += level.tables.size();
   }
-  std::printf("%s: ok, %" PRIu64 " tables, %" PRIu64 " bytes of blocks read\n", directory.c_str(),
-              tables, *verified);
+  std::printf(
+      "%s: ok, %" PRIu64 " tables, %" PRIu64 " bytes of blocks read%s\n", directory.c_str(), tables,
+      *verified,
+      directory == path ? "" : "; the Raft log is not read: the node checks it at its start");
   return kOk;
 }
 

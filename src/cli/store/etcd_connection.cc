@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/own_keys_trailer.h"
 #include "base/quota_trailer.h"
 #include "base/text/byte_size.h"
 #include "cli/store/cluster_address.h"
@@ -300,6 +301,21 @@ Reply<bool> EtcdConnection::HasArchiveKey() {
   constexpr std::chrono::seconds kTimeout{5};  // A warning is not worth more.
   return NodeHasArchiveKey(retry_loop_, kEtcdStatus,
                            {.timeout = kTimeout, .metadata = MetadataOf(token_)});
+}
+
+Reply<bool> EtcdConnection::HasFirnKeys() {
+  client::CallSpec spec = SpecFor({.path = kEtcdStatus}, etcdserverpb::StatusRequest());
+  spec.options.metadata.emplace_back(kOwnKeysTrailer, "true");
+  // The value of the trailer replaces the response, which is not needed.
+  spec.send = [send = spec.send](client::OutgoingRequest outgoing,
+                                 std::function<void(client::Attempt)> answered) {
+    send(std::move(outgoing), [answered = std::move(answered)](client::Attempt attempt) {
+      attempt.response = client::TrailerOf(attempt.trailers, kOwnKeysTrailer);
+      answered(std::move(attempt));
+    });
+  };
+  FIRN_TRY_ASSIGN(const auto answer, retry_loop_.Await(std::move(spec)));
+  return !answer.response.empty();
 }
 
 bool EtcdStream::Await(std::chrono::milliseconds wait) {

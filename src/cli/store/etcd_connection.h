@@ -98,6 +98,8 @@ class EtcdConnection {
   std::future<bool> Ping(const std::string& endpoint);
   Reply<std::uint64_t> AskClusterId();
   Reply<bool> HasArchiveKey();  // See NodeHasArchiveKey.
+  // Whether firn.v1 has keys. False for a server that does not tell, such as etcd.
+  Reply<bool> HasFirnKeys();
   // Fails if so many more bytes would exceed the quota. Succeeds if the server hides that.
   Reply<Done> CheckQuota(std::uint64_t bytes);
 

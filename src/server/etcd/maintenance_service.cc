@@ -6,10 +6,12 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/crc.h"
 #include "base/descriptor_shortage.h"
+#include "base/own_keys_trailer.h"
 #include "base/quota_trailer.h"
 #include "cluster/member/status_queries.h"
 #include "etcd/rows.h"
@@ -20,6 +22,7 @@
 #include "replica/replica.h"
 #include "replica/state/historical_reader.h"
 #include "replica/state/store_size.h"
+#include "replica/state/store_view.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/etcd_version.h"
@@ -89,6 +92,23 @@ void HashAndEnd(EtcdMaintenanceService& service, CallContext& call, std::int64_t
   });
 }
 
+Result<bool> HasOwnKeys(const StoreView& store) {
+  FIRN_TRY_ASSIGN(const auto keyspaces, store.ListKeyspaces());
+  std::vector<std::uint32_t> numbers = {kDefaultKeyspace};
+  for (const StoreView::NamedKeyspace& keyspace : keyspaces) {
+    numbers.push_back(keyspace.row.number);
+  }
+  for (const std::uint32_t number : numbers) {
+    const SpanCursor keys =
+        store.Scan(Span::Range(number, "", std::nullopt), {.mode = ReadMode::kKeysOnly});
+    FIRN_TRY(keys.status());
+    if (keys.valid()) {
+      return true;
+    }
+  }
+  return false;
+}
+
 void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
                   const etcdserverpb::StatusRequest&, etcdserverpb::StatusResponse& response) {
   service.workers.Submit([&service, &call, &response] {
@@ -122,6 +142,15 @@ void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
     rpc::MetadataList trailers = service.key_trailers;
     if (service.limits.etcd_quota_bytes != 0) {
       trailers.emplace_back(kQuotaUsedTrailer, std::to_string(service.node.quota().Used()));
+    }
+    if (!call.Metadata(kOwnKeysTrailer).empty()) {
+      const Result<bool> has_keys = HasOwnKeys(StoreView(service.replica.engine()));
+      if (!has_keys) {
+        return call.End(EtcdStatusOf(has_keys.error()));
+      }
+      if (*has_keys) {
+        trailers.emplace_back(kOwnKeysTrailer, "true");
+      }
     }
     call.End({.trailers = std::move(trailers)});
   });

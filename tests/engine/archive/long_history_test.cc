@@ -182,7 +182,11 @@ TEST_F(LongHistory, AReaderStopsIfLaterJobsLackWhatItHasSeen) {
     followed->DropAll();
     followed->AddObjectsOf(*writer.store);
     EXPECT_EQ(reader.CatchUp().has_value(), !is_lost);
-    EXPECT_TRUE(ContentOf(reader.database()).value().contains("seen"));
+    if (is_lost) {
+      EXPECT_EQ(reader.database().Get("seen").error().code, ErrorCode::kUnavailable);
+    } else {
+      EXPECT_TRUE(ContentOf(reader.database()).value().contains("seen"));
+    }
   }
 }
 
