@@ -97,7 +97,7 @@ class AsyncDatabase;
 // cluster, the gets that start together share a round trip.
 //
 // End the attempt with Commit or Fail. If its last copy is destroyed before that, Transact fails
-// with kInvalidArgument. After the end, reads fail with kClosed and other calls do nothing.
+// with kInvalidArgument. Later reads fail with kClosed, and a write after the commit aborts.
 class AsyncTransaction {
  public:
   // For internal use. Call AsyncDatabase::Transact instead.
@@ -127,7 +127,7 @@ class AsyncTransaction {
   // Adds bytes to the end of a value, without reading it.
   void Append(std::string_view key, std::string_view bytes) const;
 
-  // Commits after the reads that have started. After a conflict, Transact runs the body again.
+  // Commits once the callbacks of its reads have run. After a conflict, the body runs again.
   void Commit() const;
   // Writes nothing. Transact fails with `error`, unless the snapshot was lost and it starts again.
   // So pass the error of a failed read here.

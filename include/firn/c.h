@@ -172,7 +172,7 @@ FIRN_API firn_error* firn_keyspace(const firn_database* database, const char* na
                                    firn_database** keyspace);
 FIRN_API firn_error* firn_drop_keyspace(firn_database* database, const char* name,
                                         size_t name_size);
-/* Returns the names concatenated, each terminated by a zero byte. */
+/* Returns the names, each followed by a zero byte. A name with that byte is FIRN_UNSUPPORTED. */
 FIRN_API firn_error* firn_keyspaces(const firn_database* database, firn_value** names);
 
 /* Per-write options. Passing NULL to a write uses the database's defaults. */

@@ -27,7 +27,7 @@ struct CertifiedSignature {
 Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message);
 
 // Verifies against the PEM `authorities` and returns the signer's certificate. Fails with
-// kInvalidArgument for an untrusted CA, a bad signature, an expired or non-client certificate, or
+// kInvalidArgument for an untrusted CA, a bad signature, an expired or non-member certificate, or
 // one that `policy` rejects. The issuer is always checked. Fails with kUnavailable if there is no
 // authority, or the revocation list is unreadable.
 Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,

@@ -79,7 +79,7 @@ struct HealthProblem {
 // Splits a sentence whose last clause, after a colon or a semicolon, is the next step.
 HealthProblem ProblemFromSentence(ProblemKind kind, const std::string& sentence);
 
-// Who reads the problems. While users are disabled, everybody is an administrator.
+// Who reads the problems. While users are disabled, every admitted caller is an administrator.
 enum class Audience : std::uint8_t {
   kAnonymous,
   kUser,           // Also sees the archive's URL and errors.
