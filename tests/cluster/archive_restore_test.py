@@ -185,6 +185,7 @@ def test_a_member_that_cannot_be_read_is_not_replaced_by_one_that_is_behind(tmp_
         assert current.name in refusal()
     for manifest in behind.glob("manifest/*"):  # Damage to the one that is behind does not matter.
         manifest.write_bytes(manifest.read_bytes()[::-1])
+    assert "skipping a member" in run("restore", archive, "--data", tmp_path / "warned").stderr
     assert restored(tmp_path / "newest", archive)[0] == {"early": "1", "late": "2"}
     for manifest in archive.glob("*/manifest/*"):
         manifest.write_bytes(manifest.read_bytes()[::-1])

@@ -123,3 +123,10 @@ def test_a_handle_says_how_to_go_on_after_the_undo_of_its_keyspace(tmp_path: pat
             assert db.keyspace("s")["k"] == b"v"
         with firn.open(f"firn://{address}/s") as db:
             assert db["k"] == b"v"
+
+
+def test_a_keyspace_keeps_a_compression_that_it_got_later(target: Target) -> None:
+    target.load({"key": "k", "value": "v"})
+    target.mark()
+    target.load({"compression": "zstd"})
+    assert "has its own compression now" in target.undo("--overwrite")
