@@ -45,7 +45,7 @@ def test_restores_the_librarys_backups_without_changing_them(tmp_path: pathlib.P
     for source in ("backups", "checkpoint", (tmp_path / "backups").as_uri()):
         assert restored(source, "--strict") == b"new"
     assert "000002: whole" in run("restore", "backups", "--check").stdout
-    assert "not encrypted" in refusal("backups", "--archive-key-file", "key", "--strict")
+    assert "does not authenticate it" in refusal("backups", "--archive-key-file", "key", "--strict")
     assert files() == before
 
 

@@ -74,7 +74,8 @@ def test_only_an_overwrite_of_the_whole_keyspace_reverts_its_options(target: Tar
     before = target.mark()
     target.firn("keyspace", "drop", "s", "--yes")
     target.load({"expire_after_ms": 3_600_000, "compression": "none"})
-    assert "another default lifetime and compression now, which the undo keeps" in target.undo()
+    assert ("another default lifetime and compression now, which the undo keeps; "
+            "--prefix '' --overwrite reverts the whole keyspace") in target.undo()
     assert "the undo keeps" in target.undo("--overwrite", prefix="k")
     assert "would revert" in target.undo("--overwrite", "--dry-run")
     options, *keys = target.dump().splitlines()

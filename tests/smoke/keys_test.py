@@ -154,9 +154,10 @@ def test_a_start_key_does_not_pass_for_a_directory_or_a_prefix(node, tmp_path):
     store("put", "--create", "b", "1")
     for command in ("count", "scan", "du"):
         said = run(command, "db", "--endpoints", node.addresses["client"], *PATIENT, cwd=tmp_path)
-        assert "pass --data db" in said.stderr
+        assert "is taken as a key" in said.stderr and "pass --data db" in said.stderr
     lone = store.run("scan", "a")
     assert lone.stdout == "b\t1\n" and "pass --prefix" in lone.stderr
+    assert "is the start of a range" in lone.stderr
     for words in (["a", ""], ["a", "--limit", "9"], ["a", "--json"], []):
         assert store.run("scan", *words).stderr == ""
     shell = store.run("shell", lines="scan --prefix b\ncount --prefix a\nscan a c\n", exit_code=1)

@@ -139,7 +139,8 @@ def test_compact_names_and_obeys_its_flag() -> None:
     fill(compression="lz4")
     shutil.copytree("db", "recorded")
     erase_record()
-    assert "--compression lz4" in run("compact", "--data", "db").stderr
+    said = run("compact", "--data", "db").stderr
+    assert "writes dense tables" in said and "--compression lz4" in said
     run("compact", "--data", "recorded", "--compression", "dense")
     assert is_dense("db") and is_dense("recorded")
 

@@ -64,7 +64,7 @@ TEST_F(BucketSettings, WarnOfPlainHttpToAnotherMachine) {
     EXPECT_FALSE(PlainHttpWarning("s3://b?endpoint=" + endpoint, environment_)) << endpoint;
   }
   environment_["AWS_ENDPOINT_URL"] = "http://127.0.0.1.example:9000";
-  EXPECT_TRUE(PlainHttpWarning("s3://b", environment_));
+  EXPECT_TRUE(PlainHttpWarning("s3://b", environment_).value_or("").contains("has no TLS"));
   EXPECT_FALSE(PlainHttpWarning("/a/directory", environment_));
 }
 

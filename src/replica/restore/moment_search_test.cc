@@ -212,6 +212,7 @@ TEST(MomentSearch, ARemovedMemberGivesTheNewestStateOnlyIfItIsNamed) {
   MemberLog removed(1, {1, 10s}, 1);
   removed.Apply({1, 20s});
   EXPECT_PRED2(Says, Search({removed.archive}), "2: the archive has no log of 2 of the 3 voters");
+  EXPECT_PRED2(Says, Search({removed.archive}), "where the newest archived state ends");
   removed.Put(kRemovalPrefix, "without a time");
   EXPECT_PRED2(Says, Search({removed.archive}), "was removed");
   EXPECT_EQ(Search({removed.archive}, At(15s)), "1");
