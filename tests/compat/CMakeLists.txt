@@ -26,7 +26,7 @@ if(FIRN_SERVER)
     load_test.py dump_test.py node_test.py space_and_load_test.py archive_test.py -k "not table_of_errors")
   firn_released_manual(programs processes tests/manual data_test.py python_test.py library_test.py
     embedded_archive_test.py)
-  firn_released_manual(security processes tests/access manual_test.py)
+  firn_released_manual(security processes tests/access manual_test.py --noconftest)
   firn_released_manual(protocol processes tests/database manual_test.py)
   firn_released_manual(go extended tests/manual go_test.py -k "page_runs or from_a_clone")
   firn_released_manual(server extended tests/manual deploy_test.py ops_test.py -k "not test_rollback")

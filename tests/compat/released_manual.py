@@ -23,10 +23,10 @@ EDITS = tomllib.loads(pathlib.Path(__file__).with_name("upgrade_steps.toml").rea
 
 def take_upgrade_steps(tree: pathlib.Path) -> None:
     for edit in (*EDITS.get("step", ()), *EDITS.get("wording", ())):
-        path = tree / edit["file"]
-        text = path.read_text("utf-8")
-        assert edit["old"] in text, f"{edit['file']} of {LAST_RELEASE} lacks {edit['old']!r}"
-        path.write_text(text.replace(edit["old"], edit["new"]), "utf-8")
+        for name in edit["files"]:
+            text = (tree / name).read_text("utf-8")
+            assert edit["old"] in text, f"{name} of {LAST_RELEASE} lacks {edit['old']!r}"
+            (tree / name).write_text(text.replace(edit["old"], edit["new"]), "utf-8")
 
 
 def main(folder: str, *arguments: str) -> int:
@@ -43,7 +43,8 @@ def main(folder: str, *arguments: str) -> int:
         path = os.environ["PYTHONPATH"]
         for name in RELEASED_FOLDERS:
             path = path.replace(f"{ROOT / name}/", f"{tree / name}/")
-        return subprocess.call([sys.executable, "-m", "pytest", "-q", "-rs", "-p", "thread_failures", *arguments],
+        return subprocess.call([sys.executable, "-m", "pytest", "-q", "-rs", "-p", "thread_failures",
+                                "-o", "asyncio_default_fixture_loop_scope=function", *arguments],
                                cwd=tree / folder, env=os.environ | {"PYTHONPATH": path})
 
 

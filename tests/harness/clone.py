@@ -15,7 +15,8 @@ def clean_clone(folder):
         if (ROOT / name).is_file() or (ROOT / name).is_symlink():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, folder / name, follow_symlinks=False)
-    git = ("git", "-c", "user.name=test", "-c", "user.email=test@localhost")
+    # A commit of so many files would start a collection, which goes on in the background.
+    git = ("git", "-c", "user.name=test", "-c", "user.email=test@localhost", "-c", "gc.auto=0")
     for words in (("init", "-q", "-b", "main"), ("add", "--all"), ("commit", "-qm", "as it stands")):
         subprocess.run([*git, *words], cwd=folder, check=True)
     return folder
