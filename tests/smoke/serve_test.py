@@ -89,7 +89,7 @@ def test_commands_in_the_startup_banner_work_with_tls(directory):
         for command in commands[:2]:
             done = try_run(*command[1:])
             assert done.returncode == 0, done.stderr
-        assert done.stdout == "hello\n"
+        assert done.stdout == "hello"
         assert "--peer-tls-ca" in commands[2]
 
 

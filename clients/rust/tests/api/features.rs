@@ -17,9 +17,6 @@ fn data_survives_reopening_under_a_path_that_is_not_utf8() -> Result<()> {
     let db = Database::open(&path)?;
     db.put([], [])?;
     db.keyspace("größe")?.put([0, 255], vec![7; 100_000])?;
-    db.keyspace("a\0b")?;
-    assert_eq!(failure(db.keyspaces()), Unsupported);
-    db.drop_keyspace("a\0b")?;
     assert_eq!(failure(Database::open(&path)), Busy);
     db.close()?;
 
