@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/reference/warnings.md has every warning of the commands and packages, and a test has each."""
+"""Compares docs/reference/warnings.md with the source, and with the texts that tests contain.
+
+It finds a command's new warning if the statement that prints it has its text, and a new code of
+Node.js. It finds no new warning of Python or of the engine."""
 import re
 import subprocess
 
@@ -7,10 +10,20 @@ import pytest
 
 from finding import COMMENT, NO_PRODUCT, QUOTED, ROOT
 
-ROWS = re.findall(r"(?m)^\| [^|]+ \| `([^`]+)` \| ([^|]+) \|$", (ROOT / "docs/reference/warnings.md").read_text())
+PAGE = (ROOT / "docs/reference/warnings.md").read_text()
+ROWS = re.findall(r"(?m)^\| [^|]+ \| `([^`]+)` \| ([^|]+) \|$", PAGE)
 PHRASES = sorted({phrase for phrase, _ in ROWS})
+# These are printed like warnings, but come with a failing exit code.
+FAILURES = ("no backup was made", "the output is truncated", "operations were applied, up to line",
+            "only the flush has failed", "not every member is known", "the undo is incomplete",
+            "to go on, start a watch", "--skip-unfit leaves such keys out", "this address serves etcd's API",
+            "an election needs a quorum", "a read can miss a write", "cannot write to standard output")
+# These say what a command does or has done.
+REPORTS = ("progress is unavailable", "reading the state of", "to repeat this undo", "no key had this prefix",
+           "root can log in only", "watching from revision", "resumed from revision", "so no more changes follow",
+           "seconds after they were written", "has been dropped, so the undo")
 # A statement that warns with a text of its own, and does not merely pass one on.
-WARNING = re.compile(rf'(?:\b(?:WarnOrStop|warn|PrintWarning|warnings\.push_back)\(|(?="(?:firn [a-z ]+: )?warning: ))'
+WARNING = re.compile(rf'(?:\b(?:WarnOrStop|[Ww]arn|PrintWarning|warnings\.push_back)\(|(?="(?:firn [a-z ]+: )?warning: ))'
                      rf'(?:{QUOTED}|[^;"])*;')
 OWN_TEXT = re.compile(r'"[^"]*(?:[a-z]+ ){3}')
 
@@ -29,7 +42,7 @@ PRODUCT = {name: text for name, text in CODE.items() if not name.startswith("tes
 def unlisted_warnings(code):
     without_comments = re.sub(rf"({QUOTED})|{COMMENT}", r"\1", code, flags=re.DOTALL)
     return [found for found in WARNING.findall(without_comments)
-            if OWN_TEXT.search(found) and not any(phrase in found for phrase in PHRASES)]
+            if OWN_TEXT.search(found) and not any(phrase in found for phrase in (*PHRASES, *FAILURES, *REPORTS))]
 
 
 def test_every_warning_of_a_command_is_listed():
@@ -39,7 +52,8 @@ def test_every_warning_of_a_command_is_listed():
 
 
 @pytest.mark.parametrize("code", ['strict.WarnOrStop(name + " may lack some writes; go on");',
-                                  'context.Warn("warning: the result may be wrong");'])
+                                  'context.Warn("warning: the result may be wrong");',
+                                  'context.Warn("the result may be wrong");'])
 def test_a_new_warning_is_found(code):
     assert unlisted_warnings(code)
 
@@ -47,12 +61,13 @@ def test_a_new_warning_is_found(code):
 def test_every_warning_code_of_nodejs_is_listed():
     calls = "".join(lines for name, text in PRODUCT.items() if name.startswith("clients/node/")
                     for lines in re.findall(r"(?:.*\n)?.*(?:emitWarning|warnOrThrow).*", text))
-    listed = re.findall(r"(?m)^\| `(FIRN_\w+)`", (ROOT / "docs/reference/warnings.md").read_text())
+    listed = re.findall(r"(?m)^\| `(FIRN_\w+)`", PAGE)
     assert set(re.findall(r"""['"](FIRN_[A-Z_]+)['"]""", calls)) == set(listed)
 
 
 def test_every_listed_warning_has_a_reason_a_source_and_a_test():
-    assert len(ROWS) > 20 and all(reason.endswith(".") for _, reason in ROWS)
+    assert len(ROWS) == PAGE.count("\n| ") - PAGE.count("\n|---") > 0
+    assert all(reason.endswith(".") for _, reason in ROWS)
     tests = [text for name, text in CODE.items() if name not in PRODUCT]
     assert [phrase for phrase in PHRASES if not any(phrase in text for text in PRODUCT.values())] == []
     assert [phrase for phrase in PHRASES if not any(phrase in text for text in tests)] == []

@@ -51,6 +51,8 @@ def test_each_step_that_the_released_manual_needs_is_a_break_in_the_changelog(tm
     breaks = re.findall(r"(?m)^\| (.+?) \| .+? \| .+? \|$", unreleased.partition("\n## Unreleased\n")[2])
     for step in EDITS.get("step", ()):
         assert sum(change.startswith(step["change"]) for change in breaks) == 1, step
+    for wording in EDITS.get("wording", ()):
+        assert re.match(r"firn [a-z ]+: ", wording["old"]), f"only a message is a wording: {wording}"
 
 
 def test_the_benchmarks_run_the_last_release() -> None:

@@ -209,7 +209,7 @@ class Faults:
                     self._damage(member, path, rng)
                 self._mark("during")
                 if backs_up:
-                    try_run("backup", "-", *node, text=False, **member.environment)
+                    try_run("backup", "-", "--plaintext", *node, text=False, **member.environment)
             return False
         self._load.until(is_replaced, f"the repair of {member.name}", interval=1)
 
