@@ -185,7 +185,7 @@ void AddNodeCertificateCommand(const Command& cert) {
   firn cert node pods.pem --host '*.firn.db.svc.cluster.local'
 
 List the hosts that the node advertises, and any other name by which clients reach it.
-Whoever has its key can act as a member, so give a load balancer `firn cert server` instead.)");
+This certificate can act as a member, so give a load balancer `firn cert server` instead.)");
   const auto& file = node.Required("FILE", "Certificate to create, such as db1.pem");
   const auto& hosts = node.Required<std::vector<std::string>>(
       "--host", "Host name or IP address, without a port (repeatable)");
