@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests access control for state that outlives a call: sessions, watches and tokens."""
 from callers import Caller
-from guarded import ALL_KEYS, AUTH, KV, OWN_KV, READ
+from guarded import ALL_KEYS, AUTH, KV, OWN_CLUSTER, OWN_KV, READ
+from program import run
 
 
 def put(key, value, session, sequence):
@@ -17,6 +18,26 @@ def test_only_its_owner_can_use_or_close_a_session(start_guarded):
     assert guarded.own_keys()[b"b/new"] == b"root's"
     plain.call(guarded.own, OWN_KV + "CloseSession", {"session": session})
     guarded.must(OWN_KV + "Put", **put(b"b/new", b"later", session, 2))
+
+
+def test_another_user_gets_no_verdict_while_a_write_can_be_applied(start_guarded):
+    guarded = start_guarded()
+    session = guarded.must(OWN_KV + "OpenSession").session
+    cluster = guarded.must(OWN_CLUSTER + "GetStatus").cluster_id
+
+    def settle(write_id):
+        result = run("settle", write_id, "--endpoints", guarded.own, "--token",
+                     guarded.tokens["writer"], exit_code=5)
+        return result.stdout + result.stderr
+
+    write_ids = f"{session}-1", f"{cluster:016x}-{session}-1-0"
+    for write_id in write_ids:
+        said = settle(write_id)
+        assert "belongs to another user" in said and "forgotten" not in said, said
+    guarded.must(OWN_KV + "Put", **put(b"b/new", b"late", session, 1))
+    guarded.must(OWN_KV + "CloseSession", session=session)
+    for write_id in write_ids:
+        assert "forgotten" in settle(write_id)
 
 
 def test_read_access_to_all_keys_allows_a_full_scan(start_guarded):

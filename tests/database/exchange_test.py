@@ -167,7 +167,8 @@ def test_only_the_log_denies_a_commit(users):
     assert exchange(ann, **allowed).commits == revisions
     assert exchange(ann, request_id=next(ids), commits=[add(b"a")]).commits == [
         ("PERMISSION_DENIED", "NEVER_APPLIED")]
-    assert exchange(users.root, fence=allowed["request_id"]).commits_failure[0] == "SESSION_EXPIRED"
+    assert exchange(users.root, fence=allowed["request_id"]).commits_failure == (
+        "PERMISSION_DENIED", "NOT_APPLIED")
     assert contents_of(users.root) == {b"a": b"2", b"b": b"1"}
 
 

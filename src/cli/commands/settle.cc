@@ -22,8 +22,8 @@ std::pair<int, const char*> ExitCodeAndMeaningOf(firn::WriteOutcome outcome) {
     case firn::WriteOutcome::kForgotten: break;
   }
   return {kOutcomeUnknown,
-          "if this user sent it to this cluster, it can no longer be applied; read the keys to "
-          "find out whether it was"};
+          "if it was sent to this cluster, it can no longer be applied; read the keys to find out "
+          "whether it was"};
 }
 
 }  // namespace
@@ -35,8 +35,7 @@ void AddSettleCommand(const ClientRoot& root) {
       "\nA write that has not been applied yet never will be. Run this as the user who wrote,\n"
       "within an hour. It exits with 0 for applied, 1 for never applied and 5 for forgotten\n"
       "or still unknown, and for several writes with the highest of these.\n"
-      "\nA forgotten write can no longer be applied, but it may have been: read its keys.\n"
-      "Another user always gets that answer, although the write may still be applied.\n");
+      "\nA forgotten write can no longer be applied, but it may have been: read its keys.\n");
   const auto& texts =
       command.Required<std::vector<std::string>>("ID", "The write ID from the error");
   command.Run([&](const ClientContext& context) -> Outcome {

@@ -16,6 +16,7 @@
 #include "base/coding.h"
 #include "db/engine.h"
 #include "limits/limit.h"
+#include "replica/state/session_key.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -33,12 +34,6 @@ std::uint64_t TakeBig(std::string_view bytes) {
 }
 
 std::string KeyStart(char kind) { return std::string(kReservedPrefix) + kind; }
-
-std::string SessionKey(std::uint64_t id) {
-  std::string key = KeyStart('s');
-  PutLittle(key, std::byteswap(id));
-  return key;
-}
 
 class ResultKey {
  public:

@@ -49,7 +49,11 @@ void CommitCall::Start() {
   ValidateThen(
       service_, call_, request_,
       [this] { return PrepareCommit(service_, call_, request_, CommitPlace::kOwnCall); },
-      [this](WriteOrError write) { Submit(service_, call_, std::move(write)); });
+      [this](WriteOrError write) {
+        const bool is_fence =
+            request_.read_sets_size() == 1 && request_.read_sets(0).point().cluster_id() == 0;
+        Submit(service_, call_, std::move(write), is_fence);
+      });
 }
 
 void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {

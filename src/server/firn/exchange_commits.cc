@@ -30,7 +30,8 @@ void ExchangeCommits::Start() {
              ? WithRequestId(request_.fence(),
                              {.kind = Command::Kind::kCommit,
                               .operations = Encode(CommitCommand{.read_time = UnixTime::max()})})
-             : WithRequestId(request_.request_id(), PrepareAll()));
+             : WithRequestId(request_.request_id(), PrepareAll()),
+         request_.has_fence());
 }
 
 // The local roles may be outdated. Then the log rejects the whole command, and the call restarts.

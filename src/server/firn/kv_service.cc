@@ -531,7 +531,7 @@ std::span<const Method> KvService::Methods() {
        .handler = Unary<StartCall<OpenSessionCall, KvService, v1::OpenSessionRequest,
                                   v1::OpenSessionResponse>>()},
       {.path = "/firn.v1.KVService/CloseSession",
-       .rule = AnyUser(),  // The log treats other users' sessions as unknown.
+       .rule = AnyUser(),  // The log closes only the user's own sessions.
        .handler = Unary<AnswerWrite<v1::CloseSessionRequest, v1::CloseSessionResponse>>()},
   };
   return kMethods;

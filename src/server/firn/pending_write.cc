@@ -4,19 +4,23 @@
 #include <utility>
 #include <variant>
 
+#include "db/engine.h"
+#include "replica/state/session_key.h"
 #include "replica/types/held_reply.h"
 #include "server/firn/level_wait.h"
 #include "server/member/replica_failure.h"
 
 namespace firn::server {
 
-void PendingWrite::Submit(const KeyService& service, CallContext& call, WriteOrError write) {
+void PendingWrite::Submit(const KeyService& service, CallContext& call, WriteOrError write,
+                          bool is_fence) {
   if (const auto* error = std::get_if<RpcError>(&write)) {
     return call.End(StatusOf(*error));
   }
-  replica_ = &service.replica;
+  service_ = &service;
   call_ = &call;
   write_ = std::get<ValidatedWrite>(std::move(write));
+  is_fence_ = is_fence || write_.kind == Command::Kind::kCloseSession;
   if (RequireLevel(service, call, write_.kind) &&
       RequireLevelForSize(service, call, write_.AsCommand({}))) {
     const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
@@ -39,12 +43,40 @@ void PendingWrite::OnReply(const CommandReply& reply) {
     if (reply_.status != CommandStatus::kDone) {
       call_->End(reply_ == HeldReply()
                      ? StatusOf(KeysHeld(RequestKind::kWrite))
-                     : StatusOfFailure(reply_.status, RequestKind::kWrite, *replica_));
+                     : StatusOfFailure(reply_.status, RequestKind::kWrite, service_->replica));
     } else if (reply_.outcome.code == Outcome::Code::kAuthChanged) {
       call_->Restart();
+    } else if (reply_.outcome.code == Outcome::Code::kUnknownSession && is_fence_ &&
+               call_->access().revision() != 0) {
+      RefuseIfSessionIsOpen();
     } else {
       OnOutcome(*call_, reply_.outcome);
     }
+  });
+}
+
+// The log treats another user's session as unknown. The sender of a fence would conclude that the
+// write can no longer be applied. IDs are not reused, so that is true only if the row is gone.
+void PendingWrite::RefuseIfSessionIsOpen() {
+  service_->replica.Read([this](CommandStatus status) {
+    service_->workers.Submit([this, status] {
+      if (status != CommandStatus::kDone) {
+        return call_->End(StatusOfFailure(status, RequestKind::kWrite, service_->replica));
+      }
+      const auto row = service_->replica.engine()->Get(SessionKey(write_.tag.session), {});
+      if (!row) {
+        return call_->End(StatusOf(RpcErrorOf(row.error())));
+      }
+      if (!row->value) {
+        return call_->Post([this] { OnOutcome(*call_, reply_.outcome); });
+      }
+      call_->End(StatusOf(RpcError{
+          .code = rpc::RpcCode::kPermissionDenied,
+          .cause = rpc::Cause::kPermissionDenied,
+          .effect = rpc::Effect::kNotApplied,
+          .text = "the session belongs to another user, whose writes may still be applied; ask as "
+                  "that user"}));
+    });
   });
 }
 

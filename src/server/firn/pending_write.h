@@ -12,8 +12,10 @@ namespace firn::server {
 
 class PendingWrite : private CommandWaiter {
  public:
-  // Calls OnOutcome on the call's loop, or else ends or restarts the call.
-  void Submit(const KeyService& service, CallContext& call, WriteOrError write);
+  // Calls OnOutcome on the call's loop, or else ends or restarts the call. A fence is meant to stop
+  // an earlier write of its session (docs/reference/protocol.md, "Fences").
+  void Submit(const KeyService& service, CallContext& call, WriteOrError write,
+              bool is_fence = false);
 
  protected:
   // Ends the call with the error of the write's outcome.
@@ -22,8 +24,10 @@ class PendingWrite : private CommandWaiter {
  private:
   virtual void OnOutcome(CallContext& call, const Outcome& outcome) = 0;
   void OnReply(const CommandReply& reply) final;
+  void RefuseIfSessionIsOpen();
 
-  const Replica* replica_ = nullptr;
+  const KeyService* service_ = nullptr;
+  bool is_fence_ = false;
   CallContext* call_ = nullptr;
   ValidatedWrite write_;  // The command points into this.
   CommandReply reply_;
