@@ -437,7 +437,7 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                 .tokens = {.clock = clock_,
                                            .jwt = jwt,
                                            .ttl = config_.etcd_token_ttl,
-                                           .refuses_endless_tokens = config_.refuses_endless_tokens,
+                                           .acts_as_etcd = config_.acts_as_etcd,
                                            .has_peer_ca = has_peer_ca},
                                 .serves_etcd = cluster_.serves_etcd,
                                 .probe_level = probe,

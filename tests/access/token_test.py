@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """JWTs, checked against PyJWT, and token expiry."""
+import contextlib
 import pathlib
+import queue
 import time
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import grpc
@@ -10,16 +13,19 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-from callers import Caller
+from callers import BIDI_STREAMS, Caller
 from faulty_machine import FaultyMachine, build_library
-from guarded import AUTH, KV, OWN_CLUSTER, OWN_KV, Failed, Guarded
+from guarded import AUTH, KV, LEASE, MAINTENANCE, OWN_CLUSTER, OWN_DATABASE, OWN_KV, Failed, Guarded
+from methods import METHODS
 from program import run
-from servers import ANY_PORT, NotReady
-from waiting import until
+from servers import ANY_PORT, FirnAsEtcd, NotReady
+from waiting import SECONDS_MAX, until
+from wire import fill
 
 INVALID = "etcdserver: invalid auth token"
 CURVES = {"ES256": ec.SECP256R1(), "ES384": ec.SECP384R1(), "ES512": ec.SECP521R1()}
 HOUR = 3600
+WATCH = "/etcdserverpb.Watch/Watch"
 
 
 @pytest.fixture(name="machine")
@@ -91,12 +97,40 @@ def test_a_public_key_only_verifies(start_guarded: Any, tmp_path: pathlib.Path) 
     assert read_error(guarded, sign(revision=revision)) == ""
 
 
-@pytest.mark.parametrize("kind", ["simple", "jwt,sign-method=EdDSA,priv-key={}/private,ttl=10m"])
-def test_a_watch_outlives_its_token_but_not_its_password(
-        kind: str, start_guarded: Any, machine: FaultyMachine, tmp_path: pathlib.Path) -> None:
-    write_keys(tmp_path, "EdDSA")
-    guarded = start_guarded(machine=machine, etcd_auth_token=kind.format(tmp_path),
-                            etcd_token_ttl="10m")
+@contextlib.contextmanager
+def stream(guarded: Guarded, token: str, path: str, **first: Any) -> Iterator[tuple[Any, Callable[..., None]]]:
+    """Yields the responses, and a function that sends another request."""
+    method, caller = METHODS[path], Caller()
+    requests: queue.SimpleQueue[Any] = queue.SimpleQueue()
+
+    def send(**fields: Any) -> None:
+        requests.put(fill(method.request(), fields).SerializeToString())
+
+    send(**first)
+    if path not in BIDI_STREAMS:
+        requests.put(None)
+    channel = caller.channel(guarded.etcd if method.is_etcds else guarded.own)
+    try:
+        yield channel.stream_stream(path, None, method.response.FromString)(
+            iter(requests.get, None), timeout=SECONDS_MAX, metadata=[("token", token)]), send
+    finally:
+        requests.put(None)
+        caller.close()
+
+
+def failure_of(responses: Any) -> str:
+    with pytest.raises(grpc.RpcError) as failure:
+        next(responses)
+    return str(failure.value.code().name)
+
+
+def jwt_setting(folder: pathlib.Path) -> str:
+    write_keys(folder, "EdDSA")
+    return f"jwt,sign-method=EdDSA,priv-key={folder}/private,ttl=10m"
+
+
+def test_a_watch_outlives_an_idle_token_but_not_its_password(start_guarded: Any, machine: FaultyMachine) -> None:
+    guarded = start_guarded(machine=machine, etcd_token_ttl="10m")
     reader = Caller(guarded.token_of("reader"))
     with reader.watch(guarded.etcd, key=b"a/named") as watch:
         assert not next(watch).canceled
@@ -111,6 +145,87 @@ def test_a_watch_outlives_its_token_but_not_its_password(
         assert next(watch).canceled
 
 
+@pytest.mark.parametrize("as_etcd", [False, True])
+def test_a_stream_ends_with_its_jwt(as_etcd: bool, start_guarded: Any, start_server: Any,
+                                    machine: FaultyMachine, tmp_path: pathlib.Path) -> None:
+    """With etcd's flags, running watches and observers go on, as in etcd."""
+    class AsEtcd(FirnAsEtcd):
+        wrapper = machine.wrapper
+
+    setting = jwt_setting(tmp_path)
+    guarded = (Guarded([start_server(lambda: AsEtcd(f"--auth-token={setting}"))]) if as_etcd
+               else start_guarded(machine=machine, etcd_auth_token=setting))
+    token = guarded.root.token
+    changes = {"all_keyspaces": True, "accept_recent": True, "wait_ms": 30_000,
+               "after_revision": guarded.must(OWN_KV + "Put", key=b"k").revision}
+    with (stream(guarded, token, WATCH, create_request={"key": b"a/queue/1a"}) as (running, _),
+          stream(guarded, token, WATCH, create_request={"key": b"quiet"}) as (quiet, watch),
+          stream(guarded, token, "/v3electionpb.Election/Observe", name=b"a/queue") as (leaders, _),
+          stream(guarded, token, LEASE + "LeaseKeepAlive", ID=7001) as (renewals, renew),
+          stream(guarded, token, OWN_DATABASE + "Follow", **changes) as (followed, _),
+          stream(guarded, token, OWN_DATABASE + "Changes", **changes) as (polled, _)):
+        for responses in running, quiet, leaders, renewals, followed:
+            next(responses)
+        machine.shift_clock(HOUR)
+        guarded.root.token = guarded.token_of("root")
+        guarded.must(KV + "Put", key=b"a/queue/1a")
+        guarded.must(OWN_KV + "Put", key=b"k")
+        watch(create_request={"key": b"another"})
+        renew(ID=7001)
+        assert failure_of(quiet) == "UNAVAILABLE"
+        assert [failure_of(each) for each in (renewals, followed, polled)] == ["UNAUTHENTICATED"] * 3
+        if as_etcd:
+            assert next(running).events and next(leaders).kv.version == 2
+        else:
+            assert (failure_of(running), failure_of(leaders)) == ("UNAVAILABLE", "UNAUTHENTICATED")
+
+
+def test_a_watch_from_before_authentication_ends_with_its_jwt(
+        start_guarded: Any, machine: FaultyMachine, tmp_path: pathlib.Path) -> None:
+    guarded = start_guarded(has_users=False, machine=machine, etcd_auth_token=jwt_setting(tmp_path))
+    token = jwt.encode({"username": "reader", "revision": 1_000, "exp": time.time() + HOUR},
+                       (tmp_path / "private").read_bytes(), "EdDSA")
+    with stream(guarded, token, WATCH, create_request={"key": b"a/named"}) as (watch, _):
+        next(watch)
+        guarded.enable_users()
+        guarded.must(KV + "Put", key=b"a/named")
+        assert next(watch).events
+        machine.shift_clock(2 * HOUR)
+        guarded.root.token = guarded.token_of("root")
+        guarded.must(KV + "Put", key=b"a/named")
+        assert failure_of(watch) == "UNAVAILABLE"
+
+
+def test_a_snapshot_ends_with_the_role_of_its_user(start_guarded: Any) -> None:
+    guarded = start_guarded()
+    guarded.add_user("admin", "root")
+    for number in range(40):  # More than the buffers on its way hold.
+        guarded.must(KV + "Put", key=b"large/%d" % number, value=bytes(1 << 20))
+    with stream(guarded, guarded.token_of("admin"), MAINTENANCE + "Snapshot") as (parts, _):
+        next(parts)
+        guarded.must(AUTH + "UserRevokeRole", name="admin", role="root")
+        with pytest.raises(grpc.RpcError, match="permission denied"):
+            list(parts)
+
+
+def restart(guarded: Guarded, node: Any, **flags: str) -> None:
+    node.stop()
+    node.serve({"etcd_listen": ANY_PORT, "tick": "50ms", **flags})
+    node.await_ready()
+    guarded.ask(node)
+    node.await_answer()
+
+
+def use_and_await_note(guarded: Guarded, token: str) -> None:
+    """Nothing else writes meanwhile, so the log's next entry is the note of this use."""
+    def applied() -> int:
+        return int(Caller().call(guarded.own, OWN_CLUSTER + "GetStatus").messages[0].applied_index)
+
+    before = applied()
+    assert read_error(guarded, token) == ""
+    until(lambda: applied() > before, "a note of the use")
+
+
 def test_a_token_expires_after_its_last_use(start_guarded: Any, machine: FaultyMachine) -> None:
     guarded = start_guarded(machine=machine)
     for _ in range(3):
@@ -121,6 +236,26 @@ def test_a_token_expires_after_its_last_use(start_guarded: Any, machine: FaultyM
     assert read_error(guarded, guarded.tokens["root"]) == INVALID
     assert "5m" in next(line for line in run("etcd", "serve", "--dry-run").stdout.splitlines()
                         if line.startswith("etcd-token-ttl"))
+
+
+def test_a_use_counts_on_every_member_and_after_a_restart(start_node: Any, machine: FaultyMachine) -> None:
+    first = start_node(machine, tick="50ms")
+    others = [start_node(machine, tick="50ms", join=first.addresses["client"]) for _ in range(2)]
+    guarded = Guarded([first, *others], has_users=False)
+    until(lambda: guarded.voters() == 3, "three voters")
+    guarded.enable_users()
+    used, idle = guarded.tokens["reader"], guarded.tokens["spare"]
+    for node in 2 * guarded.nodes:
+        guarded.ask(node)
+        machine.shift_clock(11 * HOUR)
+        use_and_await_note(guarded, used)
+    for node in guarded.nodes:
+        restart(guarded, node)
+        assert (read_error(guarded, used), read_error(guarded, idle)) == ("", INVALID)
+    machine.shift_clock(13 * HOUR)
+    for node in guarded.nodes:
+        guarded.ask(node)
+        assert read_error(guarded, used) == INVALID
 
 
 def test_an_idle_token_adds_a_member_only_for_whom_the_peer_port_admits(
@@ -150,17 +285,19 @@ def test_with_a_peer_ca_a_late_join_needs_the_certificate(
     start_node(machine, **join, **certificates.peer_settings())
 
 
-def test_a_chosen_lifetime_refuses_tokens_that_have_none(start_guarded: Any) -> None:
-    guarded = start_guarded(etcd_token_ttl="0s")
-    [node], endless = guarded.nodes, guarded.tokens["root"]
-    for flags, error in ({}, ""), ({"etcd_token_ttl": "1h"}, INVALID):
-        node.stop()
-        node.serve({"etcd_listen": ANY_PORT, "tick": "10ms", **flags})
-        node.await_ready()
-        guarded.ask(node)
-        node.await_answer()
-        assert read_error(guarded, endless) == error
-        assert guarded.token_of("root") != endless
+def test_a_token_without_a_deadline_expires_too_but_still_adds_a_member(
+        start_guarded: Any, start_node: Any, machine: FaultyMachine, tmp_path: pathlib.Path) -> None:
+    guarded = start_guarded(machine=machine, etcd_token_ttl="0s")
+    used, idle = guarded.tokens["reader"], guarded.tokens["root"]
+    restart(guarded, guarded.nodes[0])
+    for _ in range(2):
+        machine.shift_clock(11 * HOUR)
+        assert read_error(guarded, used) == ""
+    assert read_error(guarded, idle) == INVALID
+    machine.shift_clock(2000 * HOUR)
+    assert read_error(guarded, used) == INVALID
+    (tmp_path / "token").write_text(idle)
+    start_node(machine, join=guarded.own, join_token_file=tmp_path / "token")
 
 
 @pytest.mark.parametrize("options, error", [

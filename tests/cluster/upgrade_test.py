@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -14,6 +15,7 @@ import firn
 from archiving import moment, restored
 from cluster import Cluster, Loopback, Node
 from database_sample import DatabaseCalls, DatabaseSample, reason_of
+from faulty_machine import FaultyMachine, build_library
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from mirror_agent import MirrorAgent
 from ports import free_address
@@ -412,7 +414,7 @@ def log_in(node):
 
 
 async def is_owned(node, owner, other):
-    """Whether one user's session is hidden from another."""
+    """Whether one user's session is closed to another."""
     async with grpc.aio.insecure_channel(node.client_address) as channel:
         service = kv_pb2_grpc.KVServiceStub(channel)
         opened = await service.OpenSession(kv_pb2.OpenSessionRequest(),
@@ -421,7 +423,7 @@ async def is_owned(node, owner, other):
             await service.CloseSession(kv_pb2.CloseSessionRequest(session=opened.session),
                                        metadata=[("token", other)])
         except grpc.aio.AioRpcError as refused:
-            assert refused.trailing_metadata()["firn-reason"] == "SESSION_EXPIRED", refused
+            assert "belongs to another user" in refused.details(), refused
             return True
     return False
 
@@ -438,6 +440,44 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
         root, ann = await asyncio.to_thread(log_in, leader)
         assert await is_owned(leader, ann, root)
         await all_agree(cluster)
+
+
+async def test_old_tokens_begin_to_expire_once_all_nodes_are_replaced(grown, tmp_path):
+    old = await asyncio.to_thread(build, "0.6.0")
+    machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+
+    class Shifted(Loopback):
+        wrapper = machine.wrapper
+
+    def accepts(node, token):
+        request = urllib.request.Request(f"http://{node.addresses['etcd']}/v3/auth/user/list", b"{}",
+                                         {"Authorization": token})
+        try:
+            urllib.request.urlopen(request, timeout=SECONDS_MAX).close()
+        except urllib.error.HTTPError as error:
+            assert b"invalid auth token" in error.read()
+            return False
+        return True
+
+    async with grown(Cluster(program=old, place=Shifted, etcd_listen="127.0.0.1:0"), 3) as cluster:
+        first, second, last = cluster.nodes
+        used, idle = await asyncio.to_thread(enable_users, first)
+        for node, program in (first, PROGRAM), (second, PROGRAM), (first, old), (first, PROGRAM):
+            await install(node, program)
+            for each in cluster.nodes:
+                await asyncio.to_thread(each.await_answer)
+            machine.shift_clock(100 * 3600)
+            assert all(accepts(each, used) for each in cluster.nodes)
+        assert accepts(first, idle)
+        machine.shift_clock(100 * 3600)
+        await install(last)
+        await await_in_any_log(cluster, "every member supports tokens that expire")
+        for each in cluster.nodes:
+            await asyncio.to_thread(each.await_answer)
+        for _ in range(2):
+            machine.shift_clock(11 * 3600)
+            assert all(accepts(each, used) for each in cluster.nodes)
+        assert not any(accepts(each, idle) for each in cluster.nodes)
 
 
 @pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0", "0.5.0", LAST_RELEASE])

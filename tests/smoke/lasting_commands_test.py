@@ -7,6 +7,8 @@ import os
 import socket
 import subprocess
 
+import pytest
+
 from faulty_machine import FaultyMachine, build_library
 from program import COMMAND_SECONDS_MAX, PROGRAM, clean_environment, run
 from servers import Firn, Server
@@ -24,13 +26,16 @@ class Watch(Server):
         self.await_log("watching from revision")
 
 
-def test_a_password_renews_the_token(tmp_path):
+@pytest.mark.parametrize("kind", ["simple", "jwt,sign-method=HS256,priv-key={},ttl=10m"])
+def test_a_password_renews_the_token(tmp_path, kind):
+    (tmp_path / "key").write_text("a shared secret!" * 4)
     machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
 
     class Node(Firn):
         wrapper = machine.wrapper
 
-    with Node(tick="10ms", etcd_token_ttl="10m") as node, contextlib.ExitStack() as stack:
+    with (Node(tick="10ms", etcd_token_ttl="10m", etcd_auth_token=kind.format(tmp_path / "key")) as node,
+          contextlib.ExitStack() as stack):
         address = node.addresses["client"]
         rows = "".join(f"put row{number:05} {os.urandom(200).hex()}\n" for number in range(6_000))
         for api in APIS:

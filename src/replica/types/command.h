@@ -150,7 +150,7 @@ struct GroupHeader {
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/internals/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 9;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 10;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
@@ -169,6 +169,7 @@ inline constexpr std::uint64_t kLevelOfOrigins = 8;
 inline constexpr std::uint64_t kLevelOfCommitLists = 9;
 inline constexpr std::uint64_t kLevelOfWideCommits = 9;
 inline constexpr std::uint64_t kLevelOfLoans = 9;
+inline constexpr std::uint64_t kLevelOfTokenUses = 10;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

@@ -3,12 +3,14 @@
 // A caller's identity and permissions at one auth revision.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "base/clock.h"
 #include "cluster/member/node_proof.h"
 #include "etcd/auth.h"
 
@@ -20,6 +22,18 @@ inline constexpr const char* kStrangerDenied =
     "have a certificate, or that connect over loopback as its user, that user's group or root; "
     "join that group, enable authentication from the node's machine, or start the node with "
     "--insecure";
+
+// When the caller's JWT expires. Other credentials set no limit for an open stream.
+struct JwtExpiry {
+  bool HasPassed() const {
+    return clock != nullptr && std::chrono::floor<std::chrono::seconds>(clock->UnixNow()) >= time;
+  }
+  bool EndsWatches() const { return !spares_watches && HasPassed(); }
+
+  const Clock* clock = nullptr;  // Null without a JWT.
+  std::chrono::seconds time{0};
+  bool spares_watches = false;  // Running watches and observers go on, as in etcd.
+};
 
 class Access {
  public:
@@ -34,13 +48,16 @@ class Access {
 
   Access() = default;  // Permits everything, to a trusted caller while auth is disabled.
   explicit Access(Denial denial) : denial_(denial) {}
-  Access(std::shared_ptr<const etcd::AuthState> state, std::uint64_t revision, std::string user)
-      : state_(std::move(state)), revision_(revision), user_(std::move(user)) {}
+  Access(std::shared_ptr<const etcd::AuthState> state, std::uint64_t revision, std::string user,
+         JwtExpiry expiry = {})
+      : state_(std::move(state)), revision_(revision), user_(std::move(user)), expiry_(expiry) {}
   // A node may only make the membership changes that its proof allows.
   explicit Access(std::shared_ptr<const cluster::NodeProof> node);
 
   std::uint64_t revision() const { return revision_; }
   const std::string& user() const { return user_; }
+  // A call that goes on waiting for new data or requests must check this.
+  const JwtExpiry& expiry() const { return expiry_; }
   // Null unless the caller is a node.
   const cluster::NodeProof* node() const { return node_.get(); }
   Denial May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys,
@@ -61,6 +78,7 @@ class Access {
   std::shared_ptr<const etcd::AuthState> state_;  // If null, denial_ decides every check.
   std::uint64_t revision_ = 0;
   std::string user_;
+  JwtExpiry expiry_;
   std::shared_ptr<const cluster::NodeProof> node_;
 };
 

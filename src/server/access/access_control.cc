@@ -121,10 +121,11 @@ std::optional<Access> AccessControl::IdentifyInMemory(const Credentials& caller,
     return AccessByCertificate(caller.certificate_name, cache.known);
   }
   const TokenClaims* claims = FindClaims(caller.token, cache.known.revision, cache.verified);
-  if (claims == nullptr) {
+  const std::chrono::seconds now = Now();
+  if (claims == nullptr || (claims->deadline != nullptr && claims->deadline->HasPassed(now))) {
     return std::nullopt;
   }
-  return AccessByClaims(*claims, cache.known, is_admitted);
+  return AccessByClaims(*claims, cache.known, is_admitted, now);
 }
 
 Result<std::shared_ptr<const etcd::AuthState>> AccessControl::State() const {
@@ -141,7 +142,14 @@ Result<Access> AccessControl::Identify(const Credentials& caller, bool is_admitt
     return AccessByCertificate(caller.certificate_name, known);
   }
   FIRN_TRY_ASSIGN(const std::optional<TokenClaims> claims, ClaimsOf(caller.token, known));
-  return claims ? AccessByClaims(*claims, known, is_admitted) : Access(Access::Denial::kBadToken);
+  if (!claims) {
+    return Access(Access::Denial::kBadToken);
+  }
+  const std::chrono::seconds now = Now();
+  if (claims->deadline != nullptr) {
+    FIRN_TRY(idle_tokens_.Refresh(*claims->deadline, now));
+  }
+  return AccessByClaims(*claims, known, is_admitted, now);
 }
 
 Result<Access> AccessControl::IdentifyJoiner(const Credentials& caller) const {
@@ -154,7 +162,7 @@ Result<Access> AccessControl::IdentifyJoiner(const Credentials& caller) const {
     return Access(Access::Denial::kBadToken);
   }
   claims->deadline = nullptr;
-  return AccessByClaims(*claims, known, /*is_admitted=*/false);
+  return AccessByClaims(*claims, known, /*is_admitted=*/false, Now());
 }
 
 Access AccessControl::AccessByCertificate(const std::string& name, const Known& known) {
@@ -162,18 +170,23 @@ Access AccessControl::AccessByCertificate(const std::string& name, const Known& 
                                            : Access(Access::Denial::kNobody);
 }
 
+std::chrono::seconds AccessControl::Now() const {
+  return std::chrono::floor<std::chrono::seconds>(tokens_.clock.UnixNow());
+}
+
 Access AccessControl::AccessByClaims(const TokenClaims& claims, const Known& known,
-                                     bool is_admitted) const {
-  const std::chrono::milliseconds exact_now = tokens_.clock.UnixNow();
-  const auto now = std::chrono::floor<std::chrono::seconds>(exact_now);
-  const bool is_idle = claims.deadline != nullptr && !claims.deadline->Use(exact_now, tokens_.ttl);
+                                     bool is_admitted, std::chrono::seconds now) const {
+  const bool is_idle = claims.deadline != nullptr && !idle_tokens_.Use(*claims.deadline, now);
   if (!is_admitted && (is_idle || now < claims.not_before || now >= claims.expires)) {
     return Access(Access::Denial::kBadToken);
   }
   if (!is_admitted && claims.auth_revision < known.revision) {
     return Access(Access::Denial::kOldRevision);
   }
-  return {known.state, known.revision, claims.user};
+  const JwtExpiry expiry{.clock = tokens_.jwt ? &tokens_.clock : nullptr,
+                         .time = claims.expires,
+                         .spares_watches = tokens_.acts_as_etcd};
+  return {known.state, known.revision, claims.user, expiry};
 }
 
 Result<std::optional<TokenClaims>> AccessControl::ClaimsOf(const std::string& token,
@@ -227,18 +240,18 @@ Result<std::optional<TokenClaims>> AccessControl::Verify(const std::string& toke
   }
   if (!expiry.empty()) {
     const std::chrono::seconds first(static_cast<std::int64_t>(Decoder(expiry).Varint()));
-    claims.deadline = idle_tokens_.DeadlineOf(token, first);
-  } else if (tokens_.refuses_endless_tokens) {
-    claims.deadline = std::make_shared<TokenDeadline>(std::chrono::seconds(0));
+    claims.deadline = std::make_shared<TokenDeadline>(signature, first);
+  } else if (tokens_.ttl.count() != 0) {
+    claims.deadline = std::make_shared<TokenDeadline>(signature, std::nullopt);
   }
   return std::optional(std::move(claims));
 }
 
 Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
                                               const std::string& user) const {
-  const std::chrono::milliseconds ttl = tokens_.jwt ? tokens_.jwt->ttl() : tokens_.ttl;
-  const std::chrono::seconds expires = DeadlineAfter(tokens_.clock.UnixNow(), ttl);
   if (tokens_.jwt) {
+    const auto expires = Now() + std::chrono::ceil<std::chrono::seconds>(tokens_.jwt->ttl()) +
+                         std::chrono::seconds(1);  // Now() is rounded down.
     return tokens_.jwt->Sign({.user = user,
                               .expires = expires,
                               .auth_revision = replica_.etcd().state.auth_revision,
@@ -248,8 +261,8 @@ Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
     return MakeLegacyToken(state, user);
   }
   std::string expiry;
-  if (ttl.count() != 0) {
-    PutVarint(expiry, static_cast<std::uint64_t>(expires.count()));
+  if (tokens_.ttl.count() != 0) {
+    PutVarint(expiry, static_cast<std::uint64_t>(DeadlineAfter(Now(), tokens_.ttl).count()));
   }
   FIRN_TRY_ASSIGN(const std::string signature,
                   keys_.Sign(kTokenContext, SignedBytes(state, user) + expiry));

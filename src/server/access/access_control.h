@@ -36,18 +36,23 @@ class AccessControl {
     const Clock& clock;
     std::optional<JwtCodec> jwt;    // If set, only JWTs are issued and accepted.
     std::chrono::milliseconds ttl;  // For other tokens; 0 means no expiry.
-    bool refuses_endless_tokens = false;
+    bool acts_as_etcd = false;
     bool has_peer_ca = false;
   };
   // The referenced objects must outlive this one.
   AccessControl(const Replica& replica, cluster::NodeKeys& keys, ClusterLevel& level,
-                TokenOptions tokens)
-      : replica_(replica), keys_(keys), level_(level), tokens_(std::move(tokens)) {}
+                IdleTokens& idle_tokens, TokenOptions tokens)
+      : replica_(replica),
+        keys_(keys),
+        level_(level),
+        idle_tokens_(idle_tokens),
+        tokens_(std::move(tokens)) {}
 
   // Cheap.
   bool is_on() const { return replica_.is_auth_enabled(); }
   // A stream cannot replace its token, so once it `is_admitted`, it no longer matters whether the
-  // token has expired or its issuer has left. May fail with kCorruption or kIo.
+  // token has been idle or its issuer has left. Its handler decides what Access::expiry ends. May
+  // fail with kCorruption or kIo.
   Result<Access> Identify(const Credentials& caller, bool is_admitted = false) const
       FIRN_EXCLUDES(mutex_);
   // Like Identify, for a request to add a member. Without a peer CA, a node's only credential is a
@@ -98,7 +103,9 @@ class AccessControl {
   const TokenClaims* FindClaims(const std::string& token, std::uint64_t revision,
                                 Verified& copy) const FIRN_EXCLUDES(verified_mutex_);
   static Access AccessByCertificate(const std::string& name, const Known& known);
-  Access AccessByClaims(const TokenClaims& claims, const Known& known, bool is_admitted) const;
+  Access AccessByClaims(const TokenClaims& claims, const Known& known, bool is_admitted,
+                        std::chrono::seconds now) const;
+  std::chrono::seconds Now() const;
   Result<Known> Get() const FIRN_EXCLUDES(mutex_);
   // Returns nullopt if the token is invalid.
   Result<std::optional<TokenClaims>> ClaimsOf(const std::string& token, const Known& known) const
@@ -108,12 +115,12 @@ class AccessControl {
   const Replica& replica_;
   cluster::NodeKeys& keys_;
   ClusterLevel& level_;
+  IdleTokens& idle_tokens_;
   const TokenOptions tokens_;
   mutable Mutex mutex_;
   mutable Known known_ FIRN_GUARDED_BY(mutex_);
   mutable Mutex verified_mutex_;
   mutable Verified verified_ FIRN_GUARDED_BY(verified_mutex_);
-  mutable IdleTokens idle_tokens_;
   mutable Striped<ThreadCache> thread_caches_;
 };
 

@@ -3,33 +3,28 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
 namespace firn::server::idle_tokens_test {
 namespace {
 
 using std::chrono::seconds;
 
-TEST(IdleTokens, ATokenExpiresAfterItsLastUseAndStaysExpired) {
-  TokenDeadline deadline(seconds(300));
-  for (const int now : {299, 598, 897}) {
-    EXPECT_TRUE(deadline.Use(seconds(now), seconds(300))) << now;
+TEST(IdleTokens, ADeadlineIsNeverEarlyAndMovesTwelveTimesInALifetime) {
+  std::set<seconds> deadlines;
+  for (seconds now(1'000); now < seconds(1'300); ++now) {
+    const seconds deadline = DeadlineAfter(now, seconds(300));
+    EXPECT_GT(deadline, now + seconds(300));
+    EXPECT_LE(deadline, now + seconds(325));
+    deadlines.insert(deadline);
   }
-  EXPECT_FALSE(deadline.Use(seconds(1197), seconds(300)));
-  EXPECT_FALSE(deadline.Use(seconds(1198), seconds(300)));
+  EXPECT_EQ(deadlines.size(), 12U);
 }
 
-TEST(IdleTokens, AUseNeverShortensALifetime) {
-  TokenDeadline deadline(seconds(300));
-  EXPECT_TRUE(deadline.Use(seconds(10), seconds(0)));
-  EXPECT_EQ(deadline.time(), seconds(300));
-}
-
-TEST(IdleTokens, ManyLoginsDoNotEvictATokenInUse) {
-  IdleTokens tokens;
-  ASSERT_TRUE(tokens.DeadlineOf("busy", seconds(300))->Use(seconds(200), seconds(300)));
-  for (std::size_t i = 0; i < IdleTokens::kTokensMax + 2; ++i) {
-    tokens.DeadlineOf(std::to_string(i), seconds(400));
-  }
-  EXPECT_EQ(tokens.DeadlineOf("busy", seconds(300))->time(), seconds(500));
+TEST(IdleTokens, ExtremeLifetimesWork) {
+  EXPECT_EQ(DeadlineAfter(seconds(1'000), std::chrono::milliseconds(1)), seconds(1'002));
+  EXPECT_GT(DeadlineAfter(seconds(1'000), std::chrono::milliseconds::max()),
+            std::chrono::years(100));
 }
 
 }  // namespace

@@ -15,7 +15,7 @@
 
 namespace firn::server {
 
-class TokenDeadline;
+struct TokenDeadline;
 
 // What a token of any kind asserts. Times count from the Unix epoch.
 struct TokenClaims {

@@ -92,7 +92,7 @@ Result<void> Assign(LoadedConfig& loaded, std::string_view name, const std::stri
     return InvalidConfig(origin + ": unknown setting '" + std::string(name) +
                          "'; the closest match is '" + std::string(NearestTo(name)) + "'");
   }
-  // `data` has its own check, because an earlier release took a URL for a path.
+  // `data` is checked with the directory, which may be reachable as "./" and the URL.
   if (const auto url = SplitAtScheme(text);
       url && url->scheme.starts_with("firn") && name != "data") {
     return InvalidConfig(origin + ": " + std::string(name) +
@@ -320,8 +320,6 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
     loaded.config.client_certificates = net::ClientCertificates::kRequired;
     origin = kOriginWithClientCa;
   }
-  loaded.config.refuses_endless_tokens = loaded.config.etcd_token_ttl.count() != 0 &&
-                                         loaded.origins.at("etcd-token-ttl") != kDefaultOrigin;
   loaded.config.archive.is_retention_named =
       loaded.origins.at("archive-retention") != kDefaultOrigin;
   if (IsLocalServer(loaded.config)) {

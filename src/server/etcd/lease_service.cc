@@ -47,7 +47,11 @@ class KeepAliveHandler final
  public:
   using TypedStream::TypedStream;
 
-  void Receive(const etcdserverpb::LeaseKeepAliveRequest& request, const Verdict&) override {
+  void Receive(const etcdserverpb::LeaseKeepAliveRequest& request,
+               const Verdict& verdict) override {
+    if (verdict.access.expiry().HasPassed()) {
+      return outbox_->End(StatusOf(Denial::kBadToken));
+    }
     Count(1);
     ++service_.renewals_in_flight;
     Renew({.lease = request.id()});

@@ -155,9 +155,12 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
  private:
   void CheckOwner() {
     service_.workers.Submit([self = shared_from_this()] {
-      const rpc::RpcStatus permitted = self->stream_.Check(self->request_, self->is_admitted_);
-      if (!permitted.ok()) {
-        return self->outbox_->End(permitted);
+      const Verdict verdict = self->stream_.Check(self->request_, self->is_admitted_);
+      if (!verdict.status.ok()) {
+        return self->outbox_->End(verdict.status);
+      }
+      if (verdict.access.expiry().EndsWatches()) {
+        return self->outbox_->End(StatusOf(Denial::kBadToken));
       }
       const auto leader = FindInQueue(self->service_.replica.etcd(),
                                       {self->prefix_, PrefixEnd(self->prefix_)}, 0, true);

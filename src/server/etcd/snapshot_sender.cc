@@ -35,6 +35,7 @@ void SnapshotSender::Receive(const etcdserverpb::SnapshotRequest&, const Verdict
         {rpc::RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
   }
   user_ = verdict.access.user();
+  permitted_at_ = verdict.access.revision();
   slot_ = service_.streams.Add(Canceller([](Outbox& outbox) { outbox.Abort(kErrTimeout); }));
   slot_ ? ScheduleStep() : outbox_->End(kErrTooManyRequests);
 }
@@ -133,6 +134,10 @@ void SnapshotSender::ReservePlan() {
 
 // Returns a status if the stream is over.
 std::optional<rpc::RpcStatus> SnapshotSender::Step() {
+  const auto& request = etcdserverpb::SnapshotRequest::default_instance();
+  if (rpc::RpcStatus permitted = stream_.Recheck(request, permitted_at_); !permitted.ok()) {
+    return permitted;
+  }
   if (awaits_exemption_ && !TryToExemptPlan()) {
     return std::nullopt;
   }

@@ -56,6 +56,7 @@ class SnapshotSender final
   std::optional<std::uint64_t> slot_;
   std::string user_;
   // Owned by the copying thread.
+  std::uint64_t permitted_at_ = 0;  // Auth revision of the last check.
   SnapshotRegistry::Registration registration_;
   std::optional<rpc::ResponseCharge> reserved_;
   std::size_t expected_plan_bytes_ = 0;

@@ -217,11 +217,23 @@ class WatchStream final
   std::map<std::int64_t, Watch> watches_ FIRN_GUARDED_BY(mutex_);
   rpc::StandingCharge kept_ FIRN_GUARDED_BY(mutex_){outbox_->budget()};  // For watches_.
   std::uint64_t created_count_ FIRN_GUARDED_BY(mutex_) = 0;
+  JwtExpiry expiry_ FIRN_GUARDED_BY(mutex_);
   bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
+// Clients log in again and resume the watches of an unavailable stream.
+constexpr ConstStatus kErrTokenExpired{
+    rpc::RpcCode::kUnavailable, "the stream's auth token has expired; log in and watch again"};
+
 void WatchStream::Receive(const etcdserverpb::WatchRequest& request, const Verdict& verdict) {
   if (request.has_create_request()) {
+    if (verdict.access.expiry().HasPassed()) {
+      return outbox_->End(kErrTokenExpired);
+    }
+    {
+      MutexLock lock(mutex_);
+      expiry_ = verdict.access.expiry();
+    }
     Create(request, verdict.access.revision());
   } else if (request.has_cancel_request()) {
     MutexLock lock(mutex_);
@@ -392,8 +404,10 @@ bool WatchStream::Offer(etcd::WatchNotification notification) {
   const rpc::RpcStatus permitted =
       notification.watch == etcd::kAllWatches
           ? rpc::RpcStatus{}
-          : stream_.Recheck(*watch->second.request, watch->second.permitted_at);
-  if (!permitted.ok() && !IsUndecided(permitted)) {
+          : stream_.Recheck(*watch->second.request, watch->second.permitted_at, &expiry_);
+  if (expiry_.EndsWatches()) {
+    outbox_->End(kErrTokenExpired);
+  } else if (!permitted.ok() && !IsUndecided(permitted)) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
     Cancel(notification.watch, FormatAsGoError(kErrDenied));
   } else if (!permitted.ok() || !notification.failure.empty()) {

@@ -39,6 +39,9 @@ void ChangesCall::Finish(const PinnedState&) {
     plan_.query.after = revision;
     is_woken_by_change_ = has_change;
     call().Post([this] {
+      if (call().access().expiry().HasPassed()) {
+        return call().Restart();
+      }
       service_.availability.is_open() ? Start()
                                       : call().End(StatusOf(service_.availability.WhyClosed()));
     });

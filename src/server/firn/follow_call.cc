@@ -72,14 +72,17 @@ rpc::RpcStatus FollowCall::ReadPage(v1::ChangesResponse& page) {
   if (has_left_ || !service_.availability.is_open()) {
     return StatusOf(has_left_ ? Cancelled() : service_.availability.WhyClosed());
   }
-  if (owes_response_) {  // A token may expire without a change to users or roles.
-    if (rpc::RpcStatus permitted = stream_.Check(request_, false); !permitted.ok()) {
-      return permitted;
+  if (owes_response_ || expiry_.HasPassed()) {  // A token expires without a new auth revision.
+    const Verdict verdict = stream_.Check(request_, false);
+    if (!verdict.status.ok()) {
+      return verdict.status;
     }
+    expiry_ = verdict.access.expiry();
   }
   std::optional<StoreView> view;
   do {  // The view must be of the auth revision that permits the call.
-    if (rpc::RpcStatus permitted = stream_.Recheck(request_, permitted_at_); !permitted.ok()) {
+    if (rpc::RpcStatus permitted = stream_.Recheck(request_, permitted_at_, &expiry_);
+        !permitted.ok()) {
       return permitted;
     }
     view = service_.replica.OpenView();
@@ -116,6 +119,10 @@ void FollowCall::Park() {
 // After a refusal, HasRoomAgain may run at once on another thread.
 bool FollowCall::Push(std::uint64_t after, rpc::Rope response) {
   plan_.query.after = after;
+  if (expiry_.HasPassed()) {
+    SendPageSoon();
+    return false;
+  }
   if (!outbox_->HasRoom()) {
     return false;
   }

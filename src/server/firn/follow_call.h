@@ -40,6 +40,7 @@ class FollowCall final
   ChangesPlan plan_;
   ClientQuota::Slot slot_;
   std::uint64_t permitted_at_ = 0;
+  JwtExpiry expiry_;
   std::chrono::nanoseconds confirm_at_{0};
   bool owes_response_ = false;  // A quorum has confirmed the member, which the client must learn.
   std::atomic<bool> has_left_{false};

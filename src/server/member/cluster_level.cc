@@ -10,6 +10,7 @@
 #include "db/engine.h"
 #include "net/log.h"
 #include "replica/types/origin.h"
+#include "wal/operations.h"
 
 namespace firn::server {
 
@@ -55,6 +56,9 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
     net::Log(net::LogLevel::kInfo,
              "every member supports large batches, and several commits in one call");
   }
+  if (is_new(kLevelOfTokenUses)) {
+    net::Log(net::LogLevel::kInfo, "every member supports tokens that expire after their last use");
+  }
 }
 
 // What the cluster lacks first at this level.
@@ -67,13 +71,14 @@ const char* ConsequenceOf(std::uint64_t level) {
       {kLevelOfStamps, "archives lack the times at which their member was away"},
       {kLevelOfDenseTables, "tables are not dense, and take more space"},
       {kLevelOfTransactions, "transactions, keyspaces and expiry are refused"},
-      {kLevelOfSessionOffsets, "another cluster may issue the same session IDs"}};
+      {kLevelOfSessionOffsets, "another cluster may issue the same session IDs"},
+      {kLevelOfWideCommits, "large batches, and several commits in one call, are refused"}};
   for (const auto& [needed, consequence] : kLackedBelow) {
     if (level < needed) {
       return consequence;
     }
   }
-  return "large batches, and several commits in one call, are refused";
+  return "the tokens of older releases do not expire";
 }
 
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
@@ -180,6 +185,12 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(Trigger trigger,
     if (const std::uint64_t origin = setup_.replica.origin();
         origin != 0 && support.level >= kLevelOfOrigins) {
       operations += EncodeOrigin(origin);
+    }
+    if (before < kLevelOfTokenUses && support.level >= kLevelOfTokenUses) {
+      const auto now = std::chrono::floor<std::chrono::seconds>(setup_.clock.UnixNow());
+      std::string since;
+      PutVarint(since, static_cast<std::uint64_t>(now.count()));
+      EncodePut(operations, kTokensSinceKey, since);
     }
     const CommandReply reply = blocking_.Write(
         operations, {.kind = before == 0 ? Condition::Kind::kAbsent : Condition::Kind::kValue,

@@ -13,6 +13,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/mutex.h"
@@ -22,6 +23,12 @@
 #include "server/member/member_levels.h"
 
 namespace firn::server {
+
+// The row with the time at which the level reached kLevelOfTokenUses. Tokens that have no signed
+// deadline count from then.
+inline constexpr std::string_view kTokensSinceKey =
+    "\xff\xff\xff\xff"
+    "t";
 
 class ClusterLevel {
  public:

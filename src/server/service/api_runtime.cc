@@ -43,7 +43,12 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
              .is_stopping = [this] { return availability.is_stopping(); },
              .serves_etcd = options.serves_etcd,
              .has_archive = options.has_archive}),
-      access(replica, keys, level, options.tokens) {
+      idle_tokens({.replica = replica,
+                   .scheduler = scheduler,
+                   .timeout = std::chrono::seconds(3),
+                   .is_stopping = [this] { return availability.is_stopping(); }},
+                  workers, options.tokens.ttl),
+      access(replica, keys, level, idle_tokens, options.tokens) {
   if (NeedsPlaintextWarning(*PosixFileSystem(), directory)) {
     key_trailers.emplace_back(kArchiveKeyTrailer, "true");
   }

@@ -74,6 +74,7 @@ struct ApiRuntime : ServedNode {
   cluster::NodeKeys keys;
   cluster::NodeProofs proofs;
   ClusterLevel level;
+  IdleTokens idle_tokens;
   AccessControl access;
   // Holds kArchiveKeyTrailer if the node's data has an archive key, and is empty otherwise.
   rpc::MetadataList key_trailers;

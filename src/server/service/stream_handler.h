@@ -26,28 +26,31 @@ struct StreamContext {
   std::shared_ptr<const rpc::ServerCall> call;
 
   // Authorizes a request again, against the local auth state. May block on disk I/O.
-  rpc::RpcStatus Check(const google::protobuf::Message& request, bool is_admitted) const {
+  Verdict Check(const google::protobuf::Message& request, bool is_admitted) const {
     if (!method.needs_check(credentials.is_trusted)) {
       return {};
     }
-    return method.guard
-        ->DecideNow({.method = method.guarded,
-                     .credentials = credentials,
-                     .request = request,
-                     .is_admitted = is_admitted})
-        .status;
+    return method.guard->DecideNow({.method = method.guarded,
+                                    .credentials = credentials,
+                                    .request = request,
+                                    .is_admitted = is_admitted});
   }
   // Like Check, but only if users or roles have changed since the auth revision `permitted_at`,
-  // which advances if the request is still permitted. Call before each read.
-  rpc::RpcStatus Recheck(const google::protobuf::Message& request,
-                         std::uint64_t& permitted_at) const {
+  // which advances if the request is still permitted, as does `expiry`. Call before each read.
+  rpc::RpcStatus Recheck(const google::protobuf::Message& request, std::uint64_t& permitted_at,
+                         JwtExpiry* expiry = nullptr) const {
     const std::uint64_t revision = method.auth_revision();
-    rpc::RpcStatus status =
-        revision == permitted_at ? rpc::RpcStatus{} : Check(request, permitted_at != 0);
-    if (status.ok()) {
-      permitted_at = revision;
+    if (revision == permitted_at) {
+      return {};
     }
-    return status;
+    const Verdict verdict = Check(request, permitted_at != 0);
+    if (verdict.status.ok()) {
+      permitted_at = revision;
+      if (expiry != nullptr) {
+        *expiry = verdict.access.expiry();
+      }
+    }
+    return verdict.status;
   }
 };
 
