@@ -3,8 +3,9 @@
 
 namespace firn {
 
-// If a call of etcd's Status has metadata of this name, and firn.v1 has keys, a node ends the call
-// with a trailer of this name. The answer takes a read, which other callers are spared.
+// If a call of etcd's Status has metadata of this name, a node ends the call with a trailer of this
+// name: "true" if firn.v1 has keys, or "false". The answer takes a read, which other callers are
+// spared.
 inline constexpr const char* kOwnKeysTrailer = "firn-has-own-keys";
 
 }  // namespace firn

@@ -99,6 +99,9 @@ def test_an_export_does_not_pass_over_the_keys_of_firn(keyspace):
         run("put", "--etcd", "e", "1", *cluster)
         run("load", "-", *cluster, given='{"keyspace":"s"}\n')
         run("etcd", "export", "whole.db", *cluster)
+        with LateProxy(node.address) as proxy:  # It drops the answer, which 0.6.0 does not give.
+            said = run("etcd", "export", "etcd.db", "--endpoint", proxy.address, exit_code=1).stderr
+        assert "cannot tell" in said and "--only-etcd" in said
         run("put", "k", "v", *keyspace, *cluster)
         for words in (("etcd.db", *cluster), ("-", "--endpoint", node.address)):
             done = run("etcd", "export", *words, exit_code=1)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn etcd export` saves a snapshot that etcd can restore.
+#include <optional>
 #include <string>
 
 #include "base/check.h"
@@ -17,11 +18,16 @@ namespace firn::cli {
 namespace {
 
 Result<void> RefuseFirnKeys(EtcdConnection& connection) {
-  const Reply<bool> has_keys = connection.HasFirnKeys();
+  const Reply<std::optional<bool>> has_keys = connection.HasFirnKeys();
   if (!has_keys) {
     return AsError(has_keys.error());
   }
-  if (*has_keys) {
+  if (!*has_keys) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "cannot tell whether firn.v1 has keys, which a snapshot of etcd leaves out: the "
+                 "server is etcd or an older node; --only-etcd skips this check"};
+  }
+  if (**has_keys) {
     return Error{ErrorCode::kInvalidArgument,
                  "firn.v1 has keys, which a snapshot of etcd leaves out: save all keys with 'firn "
                  "backup', or add --only-etcd"};
@@ -37,9 +43,9 @@ void AddEtcdExportCommand(const Command& parent) {
   firn etcd export firn.db && etcdutl snapshot restore firn.db --data-dir new.etcd
 
 The snapshot has etcd's keys, their history since the last compaction, leases, users and roles. It
-has no alarms. It cannot hold the keys of firn.v1, so the export fails if there are any, unless you
-add --only-etcd. The node must serve etcd's API. If authentication is enabled, log in with the root
-role.
+has no alarms. It cannot hold the keys of firn.v1, so the export fails if there are any or the server
+does not tell, unless you add --only-etcd. The node must serve etcd's API. If authentication is
+enabled, log in with the root role.
 
 The node scans the keys once, and then streams the snapshot without a temporary file. It needs
 memory for each key, and keeps compacted history until the stream ends. The export fails if the node

@@ -303,7 +303,7 @@ Reply<bool> EtcdConnection::HasArchiveKey() {
                            {.timeout = kTimeout, .metadata = MetadataOf(token_)});
 }
 
-Reply<bool> EtcdConnection::HasFirnKeys() {
+Reply<std::optional<bool>> EtcdConnection::HasFirnKeys() {
   client::CallSpec spec = SpecFor({.path = kEtcdStatus}, etcdserverpb::StatusRequest());
   spec.options.metadata.emplace_back(kOwnKeysTrailer, "true");
   // The value of the trailer replaces the response, which is not needed.
@@ -315,7 +315,7 @@ Reply<bool> EtcdConnection::HasFirnKeys() {
     });
   };
   FIRN_TRY_ASSIGN(const auto answer, retry_loop_.Await(std::move(spec)));
-  return !answer.response.empty();
+  return answer.response.empty() ? std::nullopt : std::optional(answer.response != "false");
 }
 
 bool EtcdStream::Await(std::chrono::milliseconds wait) {

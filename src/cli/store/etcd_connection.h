@@ -11,6 +11,7 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -98,8 +99,8 @@ class EtcdConnection {
   std::future<bool> Ping(const std::string& endpoint);
   Reply<std::uint64_t> AskClusterId();
   Reply<bool> HasArchiveKey();  // See NodeHasArchiveKey.
-  // Whether firn.v1 has keys. False for a server that does not tell, such as etcd.
-  Reply<bool> HasFirnKeys();
+  // Whether firn.v1 has keys. Returns nullopt for a server that does not tell.
+  Reply<std::optional<bool>> HasFirnKeys();
   // Fails if so many more bytes would exceed the quota. Succeeds if the server hides that.
   Reply<Done> CheckQuota(std::uint64_t bytes);
 

@@ -148,9 +148,7 @@ void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
       if (!has_keys) {
         return call.End(EtcdStatusOf(has_keys.error()));
       }
-      if (*has_keys) {
-        trailers.emplace_back(kOwnKeysTrailer, "true");
-      }
+      trailers.emplace_back(kOwnKeysTrailer, *has_keys ? "true" : "false");
     }
     call.End({.trailers = std::move(trailers)});
   });
