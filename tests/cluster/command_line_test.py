@@ -62,7 +62,7 @@ async def test_scan_output_round_trips_through_batch(firn, cluster):
     entries |= {token: token for token in tokens}
     pairs = [b"%s\t%s\n" % (key.hex().encode(), value.hex().encode())
              for key, value in sorted(entries.items())]
-    assert firn("batch", "--hex", "--at-once", "10000", stdin=b"".join(pairs))["batches"] == 2
+    assert firn("batch", "--no-expiry", "--hex", "--at-once", "10000", stdin=b"".join(pairs))["batches"] == 2
 
     def text(*arguments, stdin=b""):
         return run(*arguments, "--endpoints", cluster.endpoints[0], given=stdin, text=False).stdout
@@ -70,7 +70,7 @@ async def test_scan_output_round_trips_through_batch(firn, cluster):
         scanned = text("scan", *notation)
         for token in tokens:
             firn("put", "--hex", token.hex(), "00")
-        text("batch", *notation, stdin=scanned)
+        text("batch", "--no-expiry", *notation, stdin=scanned)
         assert text("scan", "--hex").splitlines(keepends=True) == pairs
 
 

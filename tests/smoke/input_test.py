@@ -143,6 +143,17 @@ def test_a_batch_applies_all_lines_or_none():
     assert run("batch", "--at-once", 5000, *DATA, given=lines).stdout.startswith("10001 operations in 3 batches")
 
 
+def test_only_an_explicit_empty_value_is_stored():
+    run("put", "k", "v", *DATA)
+    for line in ("put k\n", "put k \r\n", "put\tk\t\n"):
+        assert "--allow-empty" in run("batch", *DATA, given=line, exit_code=2).stderr
+    run("shell", *DATA, given="put k \nput k  --ttl 1h\n", exit_code=1)
+    assert run("get", "k", *DATA).stdout == "v"
+    run("shell", *DATA, given="put k ''\n")
+    run("batch", "--no-expiry", "--data", "copy", "--create", given=run("scan", *DATA).stdout)
+    assert run("get", "k", "--data", "copy").stdout == ""
+
+
 def test_a_parameter_of_a_url_creates_no_directory():
     for path in ("db?mirror=1s", "new?token=secret", "db?ca=certs/ca.pem"):
         for words in ("put k v --create --data", "get k --data", "open --create", "load - --data", "node --data",

@@ -17,10 +17,10 @@ namespace firn::cli {
 
 namespace {
 
-// Only the source could tell whether its keys have more than the lines show.
+// Only the source could tell whether its keys expire.
 constexpr const char* kScanIsNoCopy =
-    "lines of 'firn scan' have no expiry times and no keyspaces: to copy keys with those, use "
-    "'firn dump | firn load -'";
+    "lines of 'firn scan' do not say when their keys expire: copy keys with "
+    "'firn dump | firn load -', or pass --no-expiry to store the lines as plain puts";
 
 // Totals of the batches applied so far.
 struct BatchProgress {
@@ -85,8 +85,8 @@ constexpr const char* kBatchHelp =
 
 Unlike arguments, the input is escaped text: \xNN is any byte. Because \\, \n, \t, \r and \0 may be
 meant as text, as in C:\temp, they are refused unless --escaped or --literal says how to read them.
-The output of 'firn scan' is valid input, but it has no expiry times and only one keyspace.
-To copy keys, use 'firn dump' and 'firn load'.
+The output of 'firn scan' (KEY, tab, VALUE) has no expiry times, so it is valid input only with
+--no-expiry. To copy keys with their expiry times and keyspaces, use 'firn dump' and 'firn load'.
 
 The command checks every line before it writes, and applies all lines or none. Input that exceeds
 the limits of an atomic write is refused, unless --at-once splits it into several batches. If one of
@@ -100,6 +100,8 @@ void AddBatchCommand(const ClientRoot& root) {
                              kBatchHelp, StoreAccess::kCreate);
   const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
   command.argument("--literal").Excludes({"--escaped", "--hex", "--base64"});
+  const bool& allows_empty = command.Flag("--allow-empty", "Let 'put KEY' store an empty value");
+  const bool& drops_expiry = command.Flag("--no-expiry", "Accept the lines of 'firn scan'");
   const auto& file = command.Option("--file", "Read this file instead of standard input");
   const auto& size = UnsignedOption(command, "--at-once",
                                     "Split the input into atomic batches of this many operations");
@@ -109,15 +111,17 @@ void AddBatchCommand(const ClientRoot& root) {
     }
     const auto at_once = size == 0 ? std::nullopt : std::optional<std::size_t>(size);
     FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open(file, context.streams.in));
-    const LineFormat format{
-        .notation = context.notation, .is_json = context.is_json, .keeps_backslashes = literal};
+    const LineFormat format{.notation = context.notation,
+                            .is_json = context.is_json,
+                            .keeps_backslashes = literal,
+                            .allows_empty = allows_empty};
     FIRN_TRY_ASSIGN(const BatchInput input, ReadBatchLines(lines, format));
     if (input.operations.empty()) {
       return Error{ErrorCode::kInvalidArgument,
                    "the batch is empty; expected 'put KEY VALUE' lines"};
     }
-    if (input.is_scan_output) {
-      context.Warn(kScanIsNoCopy);
+    if (input.is_scan_output && !drops_expiry) {
+      return Error{ErrorCode::kInvalidArgument, kScanIsNoCopy};
     }
     BatchProgress done;
     const int exit_code = context.Report(command.WithStore(context, [&](Store& store) {

@@ -141,7 +141,11 @@ Result<void> BatchParser::ReadOperation(std::string_view line) {
   operation.is_delete = verb == "del";
   FIRN_TRY_ASSIGN(operation.key, Decode(key));
   if (!operation.is_delete) {
-    FIRN_TRY_ASSIGN(operation.value, Decode(NextWord(line)));
+    const std::string_view value = NextWord(line);
+    if (value.empty() && !format_.allows_empty) {  // This is what a failed producer leaves.
+      return BadLine("the put has no value: pass --allow-empty to store an empty one");
+    }
+    FIRN_TRY_ASSIGN(operation.value, Decode(value));
   }
   if (!NextWord(line).empty()) {
     return BadLine(format_.keeps_backslashes
@@ -196,7 +200,7 @@ Result<BatchInput> BatchParser::Parse(InputLines& lines) && {
     return BadLine("all lines look like comments; for keys that start with #, use --hex");
   }
   return BatchInput{.operations = std::move(operations_),
-                    .is_scan_output = kind_ == Kind::kEntries && !format_.keeps_backslashes};
+                    .is_scan_output = kind_ == Kind::kEntries};
 }
 
 }  // namespace

@@ -21,6 +21,7 @@ struct LineFormat {
   Notation notation = Notation::kLiteral;
   bool is_json = false;
   bool keeps_backslashes = false;  // Reads literal text without decoding escapes.
+  bool allows_empty = false;       // "put KEY" stores an empty value.
 };
 
 // Includes the newline.
@@ -35,7 +36,7 @@ struct BatchLine {
 
 struct BatchInput {
   std::vector<BatchLine> operations{};
-  bool is_scan_output = false;  // The lines are in the format of `firn scan`, with its escapes.
+  bool is_scan_output = false;  // The lines are in the format of `firn scan`.
 };
 
 // Reads all lines. kInvalidArgument names the first one that is malformed or ambiguous.
