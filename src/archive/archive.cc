@@ -13,6 +13,7 @@
 #include "archive/restore/verification.h"
 #include "base/check.h"
 #include "db/database_handle.h"
+#include "db/directory/location.h"
 #include "db/option_table.h"
 #include "db/option_values.h"
 #include "env/posix_file_system.h"
@@ -122,7 +123,7 @@ Result<ArchiveReport> VerifyArchive(const std::shared_ptr<ObjectStore>& store) {
 Result<ExactPoint> RestoreExactMoment(OpenOptions options,
                                       const std::shared_ptr<ObjectStore>& store,
                                       const std::string& directory, const ExactMoment& moment) {
-  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
+  FIRN_TRY(CheckDatabaseLocation(directory, /*may_create=*/true));
   OptionValues& used = options.values();
   FIRN_TRY_ASSIGN(const Environment environment, EnvironmentForRestore(used));
   FIRN_TRY_ASSIGN(const StatePoint point,

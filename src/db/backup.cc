@@ -23,7 +23,6 @@
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
-#include "env/url.h"
 #include "firn/database.h"
 
 namespace firn {
@@ -272,11 +271,12 @@ Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::s
 }
 
 Result<void> Database::Restore(const std::string& backup, const std::string& directory) {
-  for (const std::string& location : {backup, directory}) {
-    if (const Result<void> local = RequireLocalPath(*PosixFileSystem(), location); !local) {
+  for (const std::string* location : {&backup, &directory}) {
+    if (const auto local = CheckDatabaseLocation(*location, location == &directory); !local) {
       const char* const advice =
-          IsClusterUrl(location) ? "; to copy to or from a cluster, use 'firn dump' and 'firn load'"
-                                 : "";
+          IsClusterUrl(*location)
+              ? "; to copy to or from a cluster, use 'firn dump' and 'firn load'"
+              : "";
       return Error{local.error().code, local.error().context + advice};
     }
   }

@@ -8,11 +8,15 @@
 namespace firn {
 namespace {
 
+bool IsClusterScheme(std::string_view scheme) {
+  return scheme == "firn" || scheme == "firns" || scheme == "firn+unix";
+}
+
 // Detects a cluster's URL with a damaged "://". Path libraries reduce it to ":/".
 bool IsMistypedUrl(FileSystem& files, const std::string& location) {
   const std::string lower = text::LowerCase(text::Trim(location, " \t\r\n'\""));
   const std::string scheme = lower.substr(0, lower.find_first_of(":/"));
-  if (scheme != "firn" && scheme != "firns" && scheme != "firn+unix") {
+  if (!IsClusterScheme(scheme)) {
     return false;
   }
   const std::string_view rest = std::string_view(lower).substr(scheme.size());
@@ -56,6 +60,11 @@ std::optional<UrlParts> SplitAtScheme(std::string_view location) {
                   .rest = location.substr(end + kAfterScheme.size())};
 }
 
+bool HasClusterScheme(std::string_view text) {
+  const std::optional<UrlParts> url = SplitAtScheme(text);
+  return url && IsClusterScheme(url->scheme);
+}
+
 Result<void> RequireLocalPath(FileSystem& files, const std::string& location) {
   const std::optional<UrlParts> url = SplitAtScheme(location);
   if (!url && IsMistypedUrl(files, location)) {
@@ -74,7 +83,9 @@ Result<void> RequireLocalPath(FileSystem& files, const std::string& location) {
     return {};
   }
   if (const auto names = files.List(location); names && !names->empty()) {
-    return {};
+    return Error{ErrorCode::kInvalidArgument,
+                 url->scheme + "://...: is both a URL and an existing local directory: put ./ " +
+                     "before the location to use the directory, or move that directory away"};
   }
   const char* const advice = url->scheme == "file" ? "leave out file://"
                              : url->scheme == "s3"

@@ -20,8 +20,10 @@ struct UrlParts {
 // Returns nullopt for a path, such as "a:b" or "./a://b". Ignores surrounding white space.
 std::optional<UrlParts> SplitAtScheme(std::string_view location);
 
-// Returns kInvalidArgument for a URL, and for a new path with a URL's parameter. A URL that names a
-// directory with content passes, because earlier releases have stored data there. The error quotes
+// Whether the text starts with firn://, firns:// or firn+unix://.
+bool HasClusterScheme(std::string_view text);
+
+// Returns kInvalidArgument for a URL, and for a new path with a URL's parameter. The error quotes
 // only the scheme or the parameter's name, because the rest may hold a secret.
 Result<void> RequireLocalPath(FileSystem& files, const std::string& location);
 

@@ -23,7 +23,9 @@ def case(source, flag, command, changes, given=""):
     case("cli/store/key_actions.cc", "--yes", "del --keyspace cache --prefix ''", PAGE),
     case("cli/store/directory_command.cc", "--create", "put --keyspace more a 1",
          {("more", None): {}} | put("a", "1", keyspace="more")),
-    case("cli/store/batch_lines.cc", "--literal", "batch", put("a", "C:\\Users"), "put a C:\\Users\n")])
+    case("cli/store/batch_lines.cc", "--literal", "batch", put("a", "C:\\Users"), "put a C:\\Users\n"),
+    case("cli/store/batch_lines.cc", "--allow-empty", "batch", put("a", "1") | put("b", ""), "put a 1\nput b \n"),
+    case("cli/commands/batch.cc", "--no-expiry", "batch", put("a", "1") | put("b", ""), "a\t1\nb\t\n")])
 @pytest.mark.parametrize("on_node", [False, True])
 def test_the_advised_flag_changes_only_the_named_keys(user, command, flag, changes, given, on_node):
     if on_node:
@@ -43,8 +45,8 @@ def test_a_batch_keeps_escapes_and_keys_that_look_like_comments(user):
     user.run("firn batch --data db --escaped", "put a x\\ty\n")
     assert "escape" not in user.run("firn batch --data db --escaped", "put '#b x\\ty\n")
     user.run("firn put --data tags --create '#c' 1")
-    user.fail("firn scan --data tags | firn batch --data db")
-    user.run("firn scan --data tags --hex | firn batch --data db --hex")
+    assert "--hex" in user.fail("firn scan --data tags | firn batch --data db --no-expiry")
+    user.run("firn scan --data tags --hex | firn batch --data db --no-expiry --hex")
     user.check_database("db", put("a", "x\ty") | put("'#b", "x\ty") | put("#c", "1"))
 
 
@@ -61,14 +63,14 @@ def test_a_batch_beyond_the_limits_writes_nothing_until_it_is_split(user, count,
 
 
 @follows(*hints("cli/commands/batch.cc", "firn load"))
-def test_a_copy_through_scan_warns_and_names_a_whole_one(user):
+def test_a_copy_through_scan_is_refused_and_names_a_whole_one(user):
     user.serve_sample()
     user.serve("empty", host=2)
-    said = user.run("firn scan | firn batch --endpoints new:7101")
-    assert "expiry" in said and "keyspaces" in said
+    for scan, batch in (("--json", "--json"), ("--raw", "--literal"), ("", "")):
+        said = user.fail(f"firn scan {scan} | firn batch {batch} --endpoints new:7101")
+        assert "when their keys expire" in said and user.run("firn count --endpoints new:7101") == "0\n"
     user.run(f"{quoted(said, 'firn dump')} --endpoints new:7101".replace("dump", "dump --no-etcd"))
     assert user.data("--no-etcd --endpoints new:7101") == user.sample.in_node
-    assert "expiry" not in user.run("firn batch", "put a 1\n") + user.run("firn batch --literal", "a\t1\n")
 
 
 @follows(*hints("cli/store/store_command.cc", "--etcd"))
@@ -184,14 +186,30 @@ def test_a_nodes_directory_becomes_a_new_cluster(user):
     user.check_cluster(flags="--node 127.0.0.2:7101")
 
 
-@follows(*hints("cli/commands/repair.cc", "firn recover", "--to"))
+@follows(*hints("db/directory/location.cc", "--keyspace"))
+def test_a_path_below_a_database_leads_to_its_keyspace(user):
+    user.copy("database", "db")
+    user.run("firn backup --data db monday; firn put --data old --create k v")
+    for command in ("put a 1 --create --data", "open --create", "load - --data", "node --data", "restore monday --data",
+                    "repair old --to"):
+        assert "open db and" in user.fail(f"firn {command} db/more", '{"key":"a","value":"1"}\n')
+    user.run("test ! -e db/more && firn put a 1 --create --data db --keyspace more")
+    user.run("mkdir db/own && firn put b 2 --create --data db/own")
+    user.check_database("db", {("more", None): {}} | put("a", "1", keyspace="more"))
+
+
+@follows(*hints("cli/commands/repair.cc", "firn recover", "--to"), *hints("db/directory/location.cc", "firn repair", "--to"))
 def test_a_repair_of_a_nodes_store_leads_to_the_writes_of_its_log(user):
     node = user.serve_sample()
     user.run("firn put a 1")
     node.process.kill()
     node.process.wait()
     assert "the Raft log is not read" in user.run("firn verify node")
-    repair = user.attempt("firn repair node/store-* --to salvaged")
+    for command in ("get a --data", "scan --data", "count --data", "keyspace list --data", "open --read-only",
+                    "shell --read-only", "dump --data"):
+        said = user.fail(f"firn {command} node/store-*", "get a\n")
+        assert "only the Raft log has" in said
+    repair = user.attempt(quoted(said, "firn repair").replace("NEW", "salvaged"))
     assert repair.returncode == 3 and "nothing is lost" not in repair.stdout
     user.run(f"{quoted(repair.stdout, 'firn recover')} --yes")
     user.serve("NEW")

@@ -8,6 +8,7 @@ import json
 import lzma
 import pathlib
 import re
+import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -124,7 +125,9 @@ def digest_after_a_start(directory):
     with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
         server.await_condition(lambda: has_a_leader(server))
         assert server.stop() == 0, server.log()
-    lines = firn("open", f"{directory}/data/store-1", "--read-only", text=b'scan "" 100000\n')
+    with tempfile.TemporaryDirectory() as copy:  # In its place, a store does not open.
+        shutil.copytree(f"{directory}/data/store-1", copy, dirs_exist_ok=True)
+        lines = firn("open", copy, "--read-only", text=b'scan "" 100000\n')
     return hashlib.sha256(re.sub(rb"(?m)^(\\xff){4}(?!ek).*\n", b"", lines)).hexdigest()[:16]
 
 

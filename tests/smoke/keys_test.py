@@ -88,7 +88,7 @@ def test_every_store_behaves_alike(store):
 
 def test_many_keys_are_scanned_in_both_directions_from_one_snapshot(store):
     lines = [f"k{i:05}\t{'v' * 99}\n" for i in range(12_000)]
-    store("batch", "--at-once", 128 if "etcd" in store.kind else 10_000, lines="".join(lines))
+    store("batch", "--no-expiry", "--at-once", 128 if "etcd" in store.kind else 10_000, lines="".join(lines))
     assert store("scan", "--reverse") == "".join(reversed(lines))
     assert store("scan", "--reverse", "--limit", "300") == "".join(lines[:-301:-1])
     assert store("scan", "--limit", "10001") == "".join(lines[:10_001])
@@ -152,9 +152,11 @@ def test_a_raw_scan_keeps_backslashes_and_warns_of_ambiguous_lines(tmp_path):
 def test_a_start_key_does_not_pass_for_a_directory_or_a_prefix(node, tmp_path):
     store = Store("--data", tmp_path / "db")
     store("put", "--create", "b", "1")
-    for command in ("count", "scan", "du"):
-        said = run(command, "db", "--endpoints", node.addresses["client"], *PATIENT, cwd=tmp_path)
-        assert "is taken as a key" in said.stderr and "pass --data db" in said.stderr
+    address = node.addresses["client"]
+    for command in ("count", "scan", "du", "watch"):
+        for argument, advice in (("db", "pass --data db"), (f"firn://{address}", "pass --endpoints")):
+            assert advice in run(command, argument, cwd=tmp_path, FIRN_ENDPOINTS=address, exit_code=2).stderr
+    run("count", "db", "--endpoints", address, *PATIENT, cwd=tmp_path)
     lone = store.run("scan", "a")
     assert lone.stdout == "b\t1\n" and "pass --prefix" in lone.stderr
     assert "is the start of a range" in lone.stderr

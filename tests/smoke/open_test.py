@@ -122,19 +122,18 @@ def test_reports_and_skips_invalid_commands(database):
             in try_run("open", database, given=f"put {'k' * 70_000} v").stderr)
 
 
-def test_a_nodes_store_is_read_only(directory):
-    """Direct writes would bypass replication."""
+def test_a_nodes_store_is_refused(directory):
+    """Direct writes would bypass replication, and reads would miss the Raft log."""
     node = os.path.join(directory, "node")
     os.mkdir(node)
     store = os.path.join(node, "store-1")
     try_run("open", store, "--create", given="put a b")
     with open(os.path.join(node, "IDENTITY"), "w", encoding="ascii"):
         pass
-    for words in (["open", store], ["open", node, "--create"], ["node", "--data", store]):
+    for words in (["open", store], ["open", node, "--create"], ["node", "--data", store], ["open", store, "--read-only"]):
         refused = try_run(*words, given="put a c\n")
         assert refused.returncode == 1, refused
         assert "belongs to a node" in refused.stderr
-    assert try_run("open", store, "--read-only", given="get a").stdout == "b\n"
 
 
 def test_a_terminal_has_completion_and_history(database, directory):

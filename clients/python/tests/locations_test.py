@@ -37,7 +37,8 @@ def test_a_url_is_refused(folder: Path) -> None:
             assert "secret" not in str(refusal.value)
     for words, code in ((["put", "--create", "k", "v"], 2), (["get", "k"], 2), (["load", "-"], 2),
                         (["verify"], 1), (["node"], 1)):
-        assert "not a URL" in run(*words, "--data", URL, given='{"key":"k","value":"v"}', exit_code=code).stderr
+        assert "not a URL" in run(*words, "--data", URL.replace("firn", "redis"), given='{"key":"k","value":"v"}',
+                                  exit_code=code).stderr
     assert not list(folder.iterdir())
 
 
@@ -56,10 +57,13 @@ def test_a_mistyped_url_is_refused_unless_it_exists(folder: Path) -> None:
 def test_a_url_that_is_also_a_directory_opens_only_as_a_path(folder: Path) -> None:
     with firn.open("./" + URL) as database:
         database["key"] = "value"
-    for call in (firn.open, firn.open_reader, firn.destroy):
-        with pytest.raises(firn.InvalidArgument, match=r"put \./ before") as refusal:
-            call(URL)
-        assert "secret" not in str(refusal.value)
+        for call in (firn.open, firn.open_reader, firn.destroy, database.backup, database.checkpoint,
+                     lambda url: firn.restore(url, "new")):
+            with pytest.raises(firn.InvalidArgument, match=r"put \./ before") as refusal:
+                call(URL)
+            assert "secret" not in str(refusal.value)
+    for words in (["get", "key"], ["put", "key", "other"], ["backup", "file"]):
+        assert "put ./ before" in run(*words, "--data", URL, exit_code=2).stderr
     assert run("get", "key", "--data", "./" + URL).stdout.strip() == "value"
     firn.destroy("./" + URL)
     assert not list(folder.iterdir())
@@ -76,12 +80,30 @@ def test_a_node_is_refused_unless_a_release_made_a_database_there(tmp_path: Path
         for call in (firn.open, firn.open_reader, firn.destroy):
             with pytest.raises(firn.DatabaseError, match="a node's data directory"):
                 call(path)
+    for call in (firn.open, firn.open_reader, firn.destroy, lambda path: firn.open(path, read_only=True),
+                 lambda path: firn.restore(path, tmp_path / "new")):
+        with pytest.raises(firn.InvalidArgument, match="only the Raft log has"):
+            call(f"{data}/store-1/")
     assert set(tmp_path.rglob("*")) == before
     with firn.open(tmp_path / "db") as database:
         database["key"] = "value"
     shutil.copytree(tmp_path / "db", data, dirs_exist_ok=True)
     with pytest.warns(RuntimeWarning, match="among a node"), firn.open(data) as database:
         assert database["key"] == b"value"
+
+
+def test_a_database_is_created_inside_another_only_in_an_existing_directory(tmp_path: Path) -> None:
+    shop, archive = tmp_path / "shop.db", tmp_path / "archive"
+    with firn.open(shop, archive=archive) as database:
+        database.checkpoint(shop / "checkpoint")
+        backup = database.backup(shop / "backups")
+    for call in (firn.open, lambda path: firn.open(path, archive=tmp_path / "other"),
+                 lambda path: firn.restore(backup, path), lambda path: firn.restore_archive(archive, path)):
+        with pytest.raises(firn.InvalidArgument, match="for a keyspace"):
+            call(f"{shop}/prices/")
+    (shop / "prices").mkdir()
+    for name in ("checkpoint", "prices"):
+        firn.open(shop / name).close()
 
 
 def test_restores_refuse_a_url(folder: Path) -> None:

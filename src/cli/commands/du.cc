@@ -228,7 +228,7 @@ void AddDuCommand(const ClientRoot& root) {
   command.argument("--firn").Excludes({"--etcd"});
   command.ExcludeDataFor("--firn");
   command.Run([command, flags](const ClientContext& context) -> Outcome {
-    command.WarnIfDatabase(context, flags.prefix);
+    FIRN_TRY(command.RejectLocationAsKey(flags.prefix));
     const StoreFlags& store = command.store_flags();
     if (command.Has("--etcd-endpoint")) {
       return Error{ErrorCode::kInvalidArgument,

@@ -26,6 +26,7 @@
 #include "cli/store/shell.h"
 #include "cli/store/store_command.h"
 #include "cli/store/stores.h"
+#include "db/directory/location.h"
 #include "firn/database.h"
 #include "firn/result.h"
 
@@ -164,6 +165,7 @@ Result<std::unique_ptr<Store>> OpenForShell(const DirectoryOpener& opener,
   }
   FIRN_TRY(create ? RequireTarget(directory, {PathKind::kDatabase})
                   : RequireSource(directory, PathKind::kDatabase));
+  FIRN_TRY(CheckDatabaseLocation(directory, create));
   auto owner_keeper = read_only ? nullptr : std::make_unique<OwnerKeeper>(directory);
   Result<Database> database =
       opener.Open(directory, {.create_if_missing = create, .read_only = read_only});
@@ -218,7 +220,7 @@ process may be writing to the database.)");
   const bool& is_json = command.Flag("--json", "Print JSON");
   const DirectoryOpener& opener = DirectoryOpener::AddToWriter(command);
   command.Run([&, command]() -> Result<int> {
-    if (NamesCluster(directory)) {
+    if (IsClusterUrl(directory)) {
       return RunShellOnCluster(command, directory, create, read_only, is_json);
     }
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store,

@@ -100,15 +100,17 @@ int RunRepair(const std::string& from, const std::string& to) {
   if (RequireSource(from, PathKind::kNode)) {
     return RefuseNode(from);
   }
-  for (const Result<void>& fit : {RequireSource(from, PathKind::kDatabase), RequireTarget(to)}) {
+  const Result<void> outside =
+      IsWithin(ResolvePath(to), original)
+          ? Error{ErrorCode::kInvalidArgument,
+                  to + ": is inside " + from +
+                      ", which repair never modifies; choose another directory"}
+          : Result<void>();
+  for (const Result<void>& fit :
+       {RequireSource(from, PathKind::kDatabase), outside, RequireTarget(to)}) {
     if (!fit) {
       return Fail(kRepairVerb, fit.error());
     }
-  }
-  if (IsWithin(ResolvePath(to), original)) {
-    return Fail(kRepairVerb, {ErrorCode::kInvalidArgument,
-                              to + ": is inside " + from +
-                                  ", which repair never modifies; choose another directory"});
   }
   const Result<server::StopSignals> signals = server::StopSignals::Install();
   if (!signals) {

@@ -19,6 +19,7 @@
 #include "cli/common/paths.h"
 #include "cli/common/progress_ticker.h"
 #include "db/database_handle.h"
+#include "db/directory/location.h"
 #include "db/option_values.h"
 
 namespace firn::cli {
@@ -28,6 +29,7 @@ namespace {
 Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& directory,
                                  bool shows_progress) {
   FIRN_TRY(RejectNodeDirectory(directory));
+  FIRN_TRY(RejectNestedDatabase(directory));
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
   OptionValues defaults;

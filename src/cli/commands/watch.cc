@@ -266,7 +266,7 @@ void AddWatchCommand(const ClientRoot& root) {
   const auto& limit =
       UnsignedOption(command, "--limit", "Stop after the changes of this many revisions");
   command.Run([&, command](const ClientContext& context) -> Outcome {
-    command.WarnIfDatabase(context, prefix);
+    FIRN_TRY(command.RejectLocationAsKey(prefix));
     FIRN_TRY_ASSIGN(const std::string bytes, context.Decode(prefix));
     return RunWatch(command, context,
                     {.keys = SpanOfPrefix(bytes),

@@ -156,8 +156,7 @@ const char* DescribeKind(PathKind kind) {
     case PathKind::kDatabase: return "is an embedded Firn database, which 'firn open' reads";
     case PathKind::kBackupFolder: return "is a folder of backups, each of which is a database";
     case PathKind::kNode:
-      return "is a node's data directory, whose keys the running node serves (see --endpoints); "
-             "its folder such as store-1 is a database, but lacks the writes since the last flush";
+      return "is a node's data directory, whose keys the running node serves (see --endpoints)";
     case PathKind::kUnfinishedNode: return "is a node's data directory that was never completed";
     case PathKind::kDemo: return "holds the nodes of 'firn demo'";
     case PathKind::kLevelDB: return "is a LevelDB database, which 'firn import leveldb' migrates";
@@ -193,21 +192,8 @@ bool IsEtcdSnapshot(std::string_view head) {
   return head.size() >= kBoltMagicOffset && head.substr(kBoltMagicOffset).starts_with(kBoltMagic);
 }
 
-bool HasClusterScheme(std::string_view text) {
-  const std::optional<UrlParts> url = SplitAtScheme(text);
-  return url && (url->scheme == "firn" || url->scheme == "firns" || url->scheme == "firn+unix");
-}
-
-// Earlier releases took a URL for a relative path, below a folder such as "firn:". Where that
-// folder exists, a script may mean a database in it, and its writes must not go to a cluster
-// instead.
-bool NamesCluster(const std::string& location) {
-  return HasClusterScheme(location) &&
-         !PosixFileSystem()->List(location.substr(0, location.find('/')));
-}
-
 Result<void> RejectCluster(const std::string& location) {
-  if (!NamesCluster(location)) {
+  if (!IsClusterUrl(location)) {
     return {};
   }
   return Error{ErrorCode::kInvalidArgument,
@@ -256,7 +242,7 @@ Result<void> RequireTarget(const std::string& path, std::initializer_list<PathKi
   FIRN_TRY_ASSIGN(const PathKind kind, RecognizePath(path));
   if (kind == PathKind::kMissing || kind == PathKind::kEmpty ||
       std::ranges::count(reusable, kind) > 0) {
-    return {};
+    return RejectNestedDatabase(path);
   }
   return Error{ErrorCode::kAlreadyExists, kind == PathKind::kOtherDirectory
                                               ? JoinPath(path, Listing(path).Unexpected()) +
@@ -281,8 +267,8 @@ Result<void> RejectNodeDirectory(const std::string& directory) {
       return Error{
           ErrorCode::kInvalidArgument,
           directory +
-              " belongs to a node, and direct writes would bypass replication; write with "
-              "`firn put`, or read its store (such as store-1) with `firn open --read-only`"};
+              " belongs to a node, and direct writes would bypass replication: run the node, and "
+              "write with `firn put`"};
     }
   }
   return {};

@@ -33,12 +33,6 @@ enum class PathKind : std::uint8_t {
 // Whether a file that begins with these bytes is one.
 bool IsEtcdSnapshot(std::string_view head);
 
-// Whether the text starts with firn://, firns:// or firn+unix://.
-bool HasClusterScheme(std::string_view text);
-
-// Whether an argument that may also be a path is a cluster's URL.
-bool NamesCluster(const std::string& location);
-
 // For an argument that cannot name a cluster. Returns kInvalidArgument if it does.
 Result<void> RejectCluster(const std::string& location);
 
@@ -55,7 +49,7 @@ Result<void> RequireSource(const std::string& path, PathKind wanted);
 Result<std::string> FindTables(const std::string& path);
 
 // For a directory that a command fills. Returns kAlreadyExists, with what the path is, unless it is
-// missing, empty or of one of the `reusable` kinds.
+// missing, empty or of one of the `reusable` kinds. Also applies RejectNestedDatabase.
 Result<void> RequireTarget(const std::string& path, std::initializer_list<PathKind> reusable = {});
 
 // Returns kInvalidArgument if the directory belongs to LevelDB, RocksDB or etcd.

@@ -19,11 +19,11 @@
 #include "base/write_id.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
-#include "cli/common/path_kind.h"
 #include "cli/store/cluster_address.h"
 #include "cli/store/member_status.h"
 #include "client/database/discovery.h"
 #include "client/database/login.h"
+#include "db/directory/location.h"
 #include "net/tls/pem_pair.h"
 
 namespace firn::cli {
@@ -393,7 +393,7 @@ bool ClientCommand::has_url_as_data() const { return flags_.has_url_as_data; }
 Outcome ClientCommand::ConnectAndRun(const std::function<Outcome(const ClientContext&)>& action,
                                      ClientContext& context) const {
   if (flags_.directory != nullptr && Has("--data")) {
-    if (!NamesCluster(*flags_.directory)) {
+    if (!IsClusterUrl(*flags_.directory)) {
       return action(context);
     }
     if (Has("--endpoints")) {

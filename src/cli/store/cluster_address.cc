@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "base/text/ascii.h"
-#include "cli/common/path_kind.h"
 #include "client/calls/endpoint_text.h"
+#include "env/url.h"
 
 namespace firn::cli {
 namespace {

@@ -11,6 +11,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/stores.h"
+#include "db/directory/location.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "env/url.h"
@@ -22,6 +23,7 @@ namespace {
 // A reader refuses some damage that a read-only database reads around.
 Result<std::unique_ptr<Store>> OpenForReading(const StoreFlags& flags, Options options) {
   FIRN_TRY(RequireSource(flags.directory, PathKind::kDatabase));
+  FIRN_TRY(CheckDatabaseLocation(flags.directory, /*may_create=*/false));
   const auto followed = flags.opener->Follow(flags.directory, options);
   if (followed) {
     return NewDirectoryStore(Reader(*followed));
@@ -186,21 +188,19 @@ Reply<std::unique_ptr<Store>> DirectoryCommand::OpenCluster(const ClientContext&
                     access());
 }
 
-bool DirectoryCommand::WarnIfDatabase(const ClientContext& context,
-                                      const std::string& argument) const {
-  if (HasClusterScheme(argument)) {
-    context.Warn("'" + argument + "' is taken as a key: pass a cluster's URL as --endpoints");
-    return true;
+Result<void> DirectoryCommand::RejectLocationAsKey(const std::string& argument) const {
+  if (has_directory() || has_url_as_data() || Has("--endpoints") || Has("--node")) {
+    return {};
   }
-  const PathKind kind =
-      has_directory() ? PathKind::kMissing : RecognizePath(argument).value_or(PathKind::kMissing);
-  if (kind != PathKind::kDatabase && kind != PathKind::kNode) {
-    return false;
+  const PathKind kind = RecognizePath(argument).value_or(PathKind::kMissing);
+  if (kind != PathKind::kDatabase && kind != PathKind::kNode && !HasClusterScheme(argument)) {
+    return {};
   }
-  context.Warn("'" + argument + "' is taken as a key of the cluster, not as a directory" +
-               (kind == PathKind::kNode ? ": name a node with --endpoints"
-                                        : ": for the database there, pass --data " + argument));
-  return true;
+  return Error{ErrorCode::kInvalidArgument,
+               "the argument is a key, but looks like a location: pass " +
+                   (kind == PathKind::kDatabase ? "--data " + argument + " for that database, or "
+                                                : std::string()) +
+                   "--endpoints to name the cluster"};
 }
 
 Outcome RunAndClose(const Reply<std::unique_ptr<Store>>& store,

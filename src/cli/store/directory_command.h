@@ -64,9 +64,9 @@ class DirectoryCommand : public ClientCommand {
   // Opens the cluster's firn.v1 keys. `context` must outlive the result.
   Reply<std::unique_ptr<Store>> OpenCluster(const ClientContext& context,
                                             Staleness staleness = {}) const;
-  // Warns if an argument that the command takes as a key of a cluster names a database or a URL.
-  // Returns whether it does.
-  bool WarnIfDatabase(const ClientContext& context, const std::string& argument) const;
+  // Refuses a key that names a database, a node's directory or a cluster, unless a flag says where
+  // the keys are.
+  Result<void> RejectLocationAsKey(const std::string& argument) const;
 
  private:
   struct FlagScopes {

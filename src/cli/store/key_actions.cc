@@ -202,8 +202,9 @@ SpanFlags::SpanFlags(const DirectoryCommand& command, const std::string& verb)
       prefix_(command.Option("--prefix", verb + " the keys with this prefix")) {}
 
 Result<KeySpan> SpanFlags::Read(const ClientContext& context, bool is_unlimited) const {
-  if (prefix_.empty() && !command_.WarnIfDatabase(context, start_) && is_unlimited &&
-      !start_.empty() && !command_.Has("END") && !context.is_json) {
+  FIRN_TRY(prefix_.empty() ? command_.RejectLocationAsKey(start_) : Result<void>());
+  if (prefix_.empty() && is_unlimited && !start_.empty() && !command_.Has("END") &&
+      !context.is_json) {
     context.Warn("'" + start_ + "' is the start of a range that goes on to the last key; " +
                  "for a prefix, pass --prefix");
   }

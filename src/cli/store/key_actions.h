@@ -54,7 +54,7 @@ KeySpan SpanOfPrefix(const std::string& prefix);
 class SpanFlags {
  public:
   SpanFlags(const DirectoryCommand& command, const std::string& verb);
-  // Warns if START looks like a directory, or if `is_unlimited` like a prefix.
+  // Refuses a START that looks like a location. If `is_unlimited`, warns that it is no prefix.
   Result<KeySpan> Read(const ClientContext& context, bool is_unlimited = true) const;
 
  private:

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/check.h"
 #include "db/directory/directory_format.h"
 #include "db/version/superblock.h"
+#include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "env/url.h"
 
@@ -32,6 +34,20 @@ bool IsNodeStoreName(std::string_view name) {
          name.find_first_not_of("0123456789", kNodeStorePrefix.size()) == std::string_view::npos;
 }
 
+// A node does not log writes in its store, and keeps rows of its own among the keys.
+Result<void> RejectNodeStore(FileSystem& files, const std::string& location) {
+  const std::string path = files.CanonicalPath(location);
+  const std::string node = posix::ParentOf(path);
+  if (!IsNodeStoreName(path.substr(path.rfind('/') + 1)) ||
+      !IsNodeDirectory(files, node, NamesIn(files, node))) {
+    return {};
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               location + " belongs to a node, and lacks the writes that only the Raft log has: " +
+                   "run the node and use a client, or salvage the rest with 'firn repair " +
+                   location + " --to NEW'"};
+}
+
 }  // namespace
 
 // RocksDB has a file named IDENTITY too, so the name alone is not evidence enough.
@@ -50,22 +66,28 @@ bool IsNodeDirectory(FileSystem& files, const std::string& directory,
 }
 
 bool IsClusterUrl(const std::string& location) {
-  const std::optional<UrlParts> url = SplitAtScheme(location);
-  return url && (url->scheme == "firn" || url->scheme == "firns" || url->scheme == "firn+unix") &&
-         !RequireLocalPath(*PosixFileSystem(), location);
+  return HasClusterScheme(location) && NamesIn(*PosixFileSystem(), location).empty();
+}
+
+Result<void> RejectNestedDatabase(const std::string& location) {
+  FileSystem& files = *PosixFileSystem();
+  const std::string parent = posix::ParentOf(location);
+  if (FormatOf(files, parent, {std::string(kSuperFileName)}) != DirectoryFormat::kFirn ||
+      files.List(location)) {
+    return {};
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               location + ": would be a new database inside another: for a keyspace, open " +
+                   parent + " and call keyspace(NAME), or pass --keyspace NAME to a command; " +
+                   "for a separate database, create its directory first"};
 }
 
 Result<std::optional<std::string>> CheckDatabaseLocation(const std::string& location,
                                                          bool may_create) {
   FileSystem& files = *PosixFileSystem();
-  if (const Result<void> local = RequireLocalPath(files, location); !local) {
-    return Error{may_create ? local.error().code : ErrorCode::kNotFound, local.error().context};
-  }
-  if (const std::optional<UrlParts> url = SplitAtScheme(location)) {
-    return Error{ErrorCode::kInvalidArgument,
-                 url->scheme + "://...: is both a URL and an existing local directory: put ./ " +
-                     "before the location to open the directory, or move that directory away"};
-  }
+  FIRN_TRY(RequireLocalPath(files, location));
+  FIRN_TRY(RejectNodeStore(files, location));
+  FIRN_TRY(may_create ? RejectNestedDatabase(location) : Result<void>());
   // Listing the tables of a large database would be slow.
   const bool has_database = files.OpenReadable(JoinPath(location, kSuperFileName)).has_value();
   const auto is_node = [&](const std::string& path) {

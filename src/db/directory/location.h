@@ -17,13 +17,17 @@ namespace firn {
 bool IsNodeDirectory(FileSystem& files, const std::string& directory,
                      const std::vector<std::string>& names);
 
-// Whether the location is the URL of a cluster. It is not if an earlier release has taken that URL
-// for a path, and made a database there.
+// Whether the location is the URL of a cluster. A URL that also names a local directory with
+// content has two meanings, so it is left to RequireLocalPath, which refuses it.
 bool IsClusterUrl(const std::string& location);
 
-// Refuses a URL (kInvalidArgument) and a node's data directory (kAlreadyExists). Without
-// `may_create`, both are kNotFound. A URL that names an existing directory is always
-// kInvalidArgument. A database among a node's files passes, and the result is a warning.
+// Returns kInvalidArgument for a missing directory whose parent is a database. Such a path, as in
+// "shop.db/prices", is how a cluster's URL names a keyspace.
+Result<void> RejectNestedDatabase(const std::string& location);
+
+// Refuses a URL, a node's store and, with `may_create`, a nested database (kInvalidArgument). A
+// node's data directory is kAlreadyExists, or kNotFound without `may_create`. A database among a
+// node's files passes, and the result is a warning.
 Result<std::optional<std::string>> CheckDatabaseLocation(const std::string& location,
                                                          bool may_create);
 

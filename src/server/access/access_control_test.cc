@@ -266,7 +266,9 @@ TEST_F(UsersTest, TokenCannotBeForgedFromStoreContents) {
   etcd::AuthState state;
   for (const auto& entry : std::filesystem::directory_iterator(config_.data)) {
     if (entry.path().filename().string().starts_with("store-")) {
-      const Database store = Database::Open(entry.path(), {.read_only = true}).value();
+      const std::string copy = config_.data + ".copy";  // In its place, a store does not open.
+      std::filesystem::copy(entry.path(), copy);
+      const Database store = Database::Open(copy, {.read_only = true}).value();
       const std::string rows = std::string(etcd::kRowPrefix) + "a";
       state.nonce = store.Get(rows + "s").value().value();
       const std::string user = store.Get(rows + "uroot").value().value();
