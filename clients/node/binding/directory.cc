@@ -34,13 +34,18 @@ Napi::Value CheckLocalPath(const Napi::CallbackInfo& info) {  // path
       info.Env(), [path = BytesOf(info[0])] { return RequireLocalPath(*PosixFileSystem(), path); });
 }
 
-// Also creates its parents. Resolves to whether that has succeeded.
+// Also creates its parents, but only the folder is private. Resolves to whether it exists.
 Napi::Value TryCreateFolder(const Napi::CallbackInfo& info) {  // path
   return WorkQueue::New({})->AddWithValue(
       info.Env(),
       [path = BytesOf(info[0])] {
+        namespace fs = std::filesystem;
         std::error_code error;
-        std::filesystem::create_directories(path, error);
+        if (fs::create_directories(path, error)) {
+          std::error_code ignored;  // Some file systems have no modes.
+          fs::permissions(path, fs::perms::group_all | fs::perms::others_all,
+                          fs::perm_options::remove, ignored);
+        }
         return Result<bool>(!error);
       },
       [](Napi::Env env, bool exists) { return Napi::Boolean::New(env, exists); });

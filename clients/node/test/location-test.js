@@ -60,6 +60,15 @@ test('missing parents are created', async function (t) {
   t.is((await failure(open('a:b/c/db/SUPER/below'))).code, 'ENOTDIR')
 })
 
+test("a new database's folder is private, and its parents and an existing folder are not", async function (t) {
+  enterEmptyFolder(t)
+  const umask = process.umask(0o022)
+  t.teardown(() => process.umask(umask))
+  fs.mkdirSync('existing')
+  for (const location of ['parent/db', 'slash/', 'existing']) await open(location)
+  t.same(['parent/db', 'slash', 'parent', 'existing'].map(name => fs.statSync(name).mode & 0o777), [0o700, 0o700, 0o755, 0o755])
+})
+
 test('a database that is already at a URL opens only as a path', async function (t) {
   enterEmptyFolder(t)
   await open(`./${URL}`, { strict: true })
