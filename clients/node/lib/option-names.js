@@ -71,13 +71,26 @@ const normalize = name => name.replaceAll('_', '').toLowerCase()
 const spellingOf = (name, { names }) => [...names].find(known => normalize(known) === normalize(name))
 const FIRN_SPELLINGS = new Set([...FIRN_NAMES].filter(name => /[A-Z]/.test(name)).map(normalize))
 
-// The names that other APIs have for a range or its bounds.
-const RANGE_NAMES = new Set(['prefix', 'range', 'key', 'start', 'from', 'min', 'lower', 'end', 'to', 'max', 'upper'])
-const isRangeName = (name, place) => place.names.has('gte') && RANGE_NAMES.has(normalize(name))
+// The names that other APIs have for an option. They count only in a call that has that option.
+const FOREIGN_NAMES = new Map(Object.entries({
+  gte: ['prefix', 'startswith', 'range', 'key', 'start', 'startkey', 'from', 'after', 'ge', 'min', 'lower', 'lowerbound',
+    'end', 'endkey', 'to', 'before', 'le', 'max', 'upper', 'upperbound', 'offset', 'skip'],
+  reverse: ['descending'],
+  expireAfter: ['expire', 'expires', 'expirein', 'expiresin', 'expireat', 'expiresat'],
+  sync: ['fsync'],
+  archiveKey: ['encryptionkey']
+}).flatMap(([option, names]) => names.map(name => [name, option])))
+
+// Records are spread into a batch, and may have fields of these names.
+function optionMeantBy (name, place) {
+  const option = FOREIGN_NAMES.get(normalize(name))
+  return place !== PLACES.batch && place.names.has(option) ? option : undefined
+}
 
 // Whether the option is meant for Firn, even if a hook or a plugin could read it.
 function isMistake (name, value, place) {
-  if (isRangeName(name, place)) return value.length !== 0 // An empty prefix or bound selects all keys.
+  const meant = optionMeantBy(name, place)
+  if (meant !== undefined) return meant !== 'gte' || value.length !== 0 // An empty prefix or bound selects all keys.
   if (name === 'at') return value.time !== undefined || value.sequence !== undefined
   if (ADVICE.has(name.toLowerCase()) || FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name))) return true
   // Records are spread into a batch, so a short name such as 'Type' is more likely the caller's own there.
@@ -89,7 +102,9 @@ function adviceOn (name, place, otherwise = 'remove it') {
   const spelling = spellingOf(name, place)
   if (spelling !== undefined) return `use '${spelling}'`
   if (place === PLACES.chainedWrite && name === 'sublevel') return 'set it on each put() and del()'
-  return ADVICE.get(name) ?? ADVICE.get(name.toLowerCase()) ?? (isRangeName(name, place) ? "use 'gte' and 'lt'" : otherwise)
+  const meant = optionMeantBy(name, place)
+  return ADVICE.get(name) ?? ADVICE.get(name.toLowerCase()) ??
+    (meant === undefined ? otherwise : `use '${meant}'${meant === 'gte' ? " and 'lt'" : ''}`)
 }
 
 module.exports = { PLACES, SETTINGS, isMistake, adviceOn }

@@ -47,7 +47,8 @@ const UNDECIDED = {
   encode (number) {
     if (!Number.isInteger(number)) return encodeDouble(number)
     throw invalidArgument('A whole number in a tuple key could be an integer or a double, which are different keys: pass a bigint, or ' +
-      "use the keyEncoding 'tupleEncoding.integers' or 'tupleEncoding.doubles'. Keys that were stored from numbers have doubles")
+      "use the keyEncoding 'tupleEncoding.integers' or 'tupleEncoding.doubles', also as the second argument of tupleRange(). " +
+      'Keys that were stored from numbers have doubles')
   },
   fromInteger: integer => integer,
   fromDouble: number => number

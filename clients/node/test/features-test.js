@@ -86,7 +86,7 @@ test('a whole number in a tuple key needs a choice', async function (t) {
   const db = newDatabase(t, { keyEncoding: tupleEncoding })
   await db.put(['DE', 7n], 'integer')
   for (const call of [() => db.put(['DE', 7], ''), () => db.get(['DE', -0]), () => db.keys(tupleRange(['DE', 7])).all()]) {
-    t.match((await failure(call)).message, /bigint.*integers.*doubles/)
+    t.match((await failure(call)).message, /bigint.*integers.*doubles.*tupleRange/)
   }
   t.same(await db.iterator(tupleRange(['DE', 7], integers)).all(), [[['DE', 7], 'integer']])
   for (const number of [1.5, 2 ** 53, NaN]) t.throws(() => integers.encode([number]), /safe integer/)

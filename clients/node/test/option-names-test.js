@@ -70,6 +70,12 @@ test('mistakes are refused with advice, even if a hook could read them', async f
     [() => newDatabase(t, { read_only: true }).on('write', () => {}).open(), /'read_only'.*use 'readOnly'/],
     [() => newDatabase(t, { readonly: true }).clear(), /'readonly'.*use 'readOnly'/],
     [() => newDatabase(t, { expireAfter: 1 }).open(), /set it on a put/],
+    [() => newDatabase(t, { archive: newPath(), encryptionKey: Buffer.alloc(32) }).open(), /'encryptionKey'.*use 'archiveKey'/],
+    [() => db.put('k', 'v', { expiresIn: 5 }), /'expiresIn'.*use 'expireAfter'/],
+    [() => db.del('k', { fsync: true }), /'fsync'.*use 'sync'/],
+    [() => db.keys({ startsWith: 'a' }).all(), /'startsWith'.*use 'gte' and 'lt'/],
+    [() => db.clear({ gte: 'a', before: 'b' }), /'before'.*use 'gte' and 'lt'/],
+    [() => db.keys({ descending: true }).all(), /'descending'.*use 'reverse'/],
     [() => newDatabase(t, { compression: 'snappy' }).open(), /'compression' must be/],
     [() => newDatabase(t, { writeBufferSize: '1 GiB' }).open(), /'writeBufferSize' must be/],
     [() => newDatabase(t, { resources: {} }).open(), /'resources' must be/],
@@ -262,11 +268,11 @@ test('clear() does not delete everything beside an argument that it would ignore
   const db = newDatabase(t, { userlandOptions: ['reason'] })
   const keyspace = await db.keyspace('a')
   const mistaken = ['a', 5, Buffer.from('a'), ['a'], /a/, keyspace, { keys: ['a'] }, { limit: '1' }, { limit: 1.5 }, { limit: 1n }, { expireAfter: 1 }]
-  const unknown = [{ sublevel: 'users' }, { keyspace: 'users' }, { startsWith: 'a' }, { before: 'b', limit: -1 }]
+  const unknown = [{ sublevel: 'users' }, { keyspace: 'users' }, { matching: 'a' }, { olderThan: 'b', limit: -1 }]
   const check = async (refused, accepted) => {
     for (const level of [() => db, () => db.sublevel('a'), () => keyspace]) {
       await level().put('k', '')
-      await warningsOf(() => level().clear({ before: 'b', lt: 'b' }))
+      await warningsOf(() => level().clear({ olderThan: 'b', lt: 'b' }))
       for (const argument of refused) {
         t.match(await messageOf(level().clear(argument)), /would delete every key|'limit' must be/)
         t.is((await failure(db.transact(transaction => transaction.keyspace(level()).clear(argument)))).code, 'FIRN_INVALID_ARGUMENT')
