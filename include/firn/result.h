@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <new>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -63,6 +64,12 @@ namespace internal {
 [[noreturn]] void AbortOnBadResultAccess(const Error& error);
 // Throws std::bad_variant_access: the caller has read the error of a successful result.
 [[noreturn]] void ThrowOnBadErrorAccess();
+
+// Whether a T can itself say "no".
+template <typename T>
+inline constexpr bool kIsAnswer = std::is_same_v<T, bool>;
+template <typename T>
+inline constexpr bool kIsAnswer<std::optional<T>> = true;
 
 // Errors are rare, so their code is not repeated at each call that can fail.
 [[gnu::noinline, gnu::visibility("hidden")]] inline void MoveError(Error& from,
@@ -127,7 +134,12 @@ class [[nodiscard]] Result {
   // Returns whether the call succeeded.
   bool has_value() const noexcept { return state_ == kValue; }
   // Tests whether the call succeeded. It does not test the value.
-  explicit operator bool() const noexcept { return has_value(); }
+  explicit operator bool() const& noexcept { return has_value(); }
+  // `if (db.Contains(key))` and `if (db.Get(key))` would be true for a missing key, so they do not
+  // compile. Keep the result, and test it before its value.
+  explicit operator bool() &&
+    requires internal::kIsAnswer<T>
+  = delete;
 
   // Returns the value, or aborts with the error message.
   T& value() & { return Checked(); }
@@ -185,8 +197,7 @@ class [[nodiscard]] Result {
     }
   }
 
-  // Released programs expect the layout of std::variant<T, Error>. That type itself is slow to
-  // compile.
+  // The layout is that of std::variant<T, Error>, which is slow to compile.
   union {
     std::remove_cv_t<T> held_value;
     Error held_error;

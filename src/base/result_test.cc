@@ -7,6 +7,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <type_traits>
@@ -32,6 +33,12 @@ static_assert(!std::is_move_constructible_v<Result<std::atomic<int>>>);
 static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
 static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
 static_assert(std::is_nothrow_move_assignable_v<Result<void>>);
+
+// A condition on the call itself must not read as "the key exists".
+static_assert(!std::is_constructible_v<bool, Result<bool>>);
+static_assert(!std::is_constructible_v<bool, Result<std::optional<std::string>>>);
+static_assert(std::is_constructible_v<bool, Result<bool>&>);
+static_assert(std::is_constructible_v<bool, Result<int>>);
 
 TEST(Result, IsAssignedFromEachStateToEachState) {
   using Shared = Result<std::shared_ptr<int>>;

@@ -187,7 +187,8 @@ void NameColumns(TableHeader& header, std::string_view below, const InputOptions
   Names& names = header.names;
   const bool may_have_index = !options.is_dump() && options.columns.empty();
   if (TableRow row; may_have_index && options.reads_r_table() &&
-                    row.Parse(below, true, header.dialect) && HasRowLabel(row, header)) {
+                    row.Parse(below, true, header.dialect).value_or(false) &&
+                    HasRowLabel(row, header)) {
     names.insert(names.begin(), "");
   }
   header.written_names = names;
