@@ -83,8 +83,9 @@ def close_for(write: WriteId) -> tuple[Method, Message]:
 
 
 def is_unsupported(failed: AttemptFailed) -> bool:
-    """A fence needs no permission, so only a proxy that passes some methods denies it."""
-    return (failed.code in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.PERMISSION_DENIED)
+    """A proxy that passes only some methods denies the others. Unlike a node, it names no cause."""
+    return (failed.code == grpc.StatusCode.UNIMPLEMENTED
+            or (failed.code == grpc.StatusCode.PERMISSION_DENIED and failed.sent_codes is None)
             or failed.codes.cause == kv_pb2.CAUSE_CLUSTER_LEVEL_TOO_LOW)
 
 

@@ -7,7 +7,7 @@ import pytest
 
 import firn
 from firn.caller import WINDOW, World
-from firn.diagnosis import AttemptFailed, Reason
+from firn.diagnosis import AttemptFailed, Codes, Reason
 from firn.v1 import database_pb2, kv_pb2
 from scripted import LOST, NO_LEADER, ScriptedWorld, fails_because, fails_with
 
@@ -50,6 +50,13 @@ async def test_verdict_is_the_first_answer_of_the_log(script, verdict):
 async def test_refusal_of_the_fence_itself_is_no_verdict(failure):
     with pytest.raises(firn.UnknownOutcome):
         await firn.Client("a:1", world=ScriptedWorld(failure)).settle(WRITE_ID)
+
+
+async def test_refusal_of_another_users_session_keeps_its_reason():
+    denial = AttemptFailed(grpc.StatusCode.PERMISSION_DENIED, "the session belongs to another user",
+                           sent_codes=Codes(kv_pb2.CAUSE_PERMISSION_DENIED, kv_pb2.EFFECT_NOT_APPLIED))
+    with pytest.raises(firn.UnknownOutcome, match="another user"):
+        await firn.Client("a:1", world=ScriptedWorld(denial)).settle(WRITE_ID)
 
 
 async def test_write_that_a_node_fails_is_settled_once():
