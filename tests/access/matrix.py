@@ -68,6 +68,8 @@ class Matrix:
     def _is_allowed(self, cell):
         if not self.guarded.has_users or cell.user == "root":
             return True
+        if cell.probe.is_only_for_root:
+            return False
         return {"everybody": True, "users": cell.user in LOGGED_IN,
                 "by request": cell.user in cell.probe.users}.get(RULES[cell.probe.path], False)
 

@@ -28,6 +28,7 @@ class Probe(typing.NamedTuple):
     request: typing.Any = {}
     users: set = frozenset()
     undo: typing.Callable | None = lambda guarded: None
+    is_only_for_root: bool = False  # Whatever the method's rule says.
 
     @property
     def method(self):
@@ -298,7 +299,9 @@ OWN = [
     Probe(OWN_KV + "CompareAndSet", "foreign key, absent",
           {"key": b"b/named", "absent": True, "new_value": b"x"}),
     Probe(OWN_KV + "OpenSession", ""),
-    Probe(OWN_KV + "CloseSession", "one of root's", lambda guarded: {"session": session(guarded)}),
+    Probe(OWN_KV + "CloseSession", "one of root's", lambda guarded: {"session": session(guarded)},
+          is_only_for_root=True),
+    Probe(OWN_KV + "CloseSession", "an unknown one", {"session": 1}),
     Probe(OWN_STORAGE + "FlushMemTable", ""),
     Probe(OWN_STORAGE + "TriggerCompaction", "", {"all": True}),
     Probe(OWN_STORAGE + "GetLevels", ""),
