@@ -3,7 +3,8 @@
 // Tracks the open `with` blocks of a batch, a transaction, a bulk load or a snapshot. Its views
 // share one BlockNesting. Only the outer block commits, and a commit never has a part of a block.
 //
-// Threads, tasks and greenlets can share the object, so blocks need not end in the reverse order of
+// A caller is anything that can pause inside a block while other code runs: a thread, a greenlet, a
+// task or a generator. Callers can share the object, so blocks need not end in the reverse order of
 // their starts. Each block therefore notes its caller. Requires the GIL.
 #pragma once
 
@@ -32,15 +33,15 @@ class BlockNesting {
     CallPython(PyContext_CopyCurrent);  // A thread has no context until it needs one.
     is_interleaved_ = is_interleaved_ && has_inner_block();
     NoteWrite();
-    blocks_.push_back({.object = object, .caller = Caller(), .is_outer = blocks_.empty()});
+    blocks_.push_back({.object = object, .caller = CurrentCaller(), .is_outer = blocks_.empty()});
   }
   // Ends the caller's innermost block.
   Position Exit() {
     if (blocks_.empty()) {  // ExitStack.push enters nothing.
       return Position::kOuter;
     }
-    const auto own = std::find_if(blocks_.rbegin(), blocks_.rend(),
-                                  [](const Block& block) { return block.caller == Caller(); });
+    const auto own =
+        std::ranges::find(blocks_.rbegin(), blocks_.rend(), CurrentCaller(), &Block::caller);
     const auto ended = std::prev(own == blocks_.rend() ? blocks_.end() : own.base());
     const bool is_outer = ended->is_outer;
     const bool overlaps = is_outer ? blocks_.size() > 1 : !blocks_.front().is_outer;
@@ -65,7 +66,7 @@ class BlockNesting {
   }
 
   void NoteWrite() {
-    if (has_inner_block() && blocks_.back().caller != Caller()) {
+    if (has_inner_block() && blocks_.back().caller != CurrentCaller()) {
       is_interleaved_ = true;
     }
   }
@@ -90,21 +91,46 @@ class BlockNesting {
   [[noreturn]] static void ThrowLostWrites() {
     Failure({ErrorCode::kClosed,
              "nothing was written, because an inner block has raised an exception or has outlasted "
-             "the outer block: catch the exception inside the inner block, or outside the outer "
-             "one, and wait for all tasks before the outer block ends"})
+             "the outer block, or a generator was closed inside a block: catch the exception "
+             "inside the inner block, or outside the outer one, and let all tasks and generators "
+             "finish before the outer block ends"})
         .Restore();
     throw py::error_already_set();
   }
 
  private:
+  struct Caller {
+    const void* frame;    // Of the generator, or of the task's first coroutine.
+    const void* context;  // Each thread, task and greenlet has its own. A generator can change it.
+    bool operator==(const Caller&) const = default;
+  };
   struct Block {
     const void* object;
-    const void* caller;
+    Caller caller;
     bool is_outer;
   };
 
-  // Each thread, task and greenlet has its own context of context variables.
-  static const void* Caller() { return PyThreadState_Get()->context; }
+  // A function belongs to the caller that calls it, and a coroutine to the one that awaits it.
+  static Caller CurrentCaller() {
+    Caller caller{.frame = nullptr, .context = PyThreadState_Get()->context};
+    for (PyFrameObject* frame = PyEval_GetFrame(); frame != nullptr;) {
+      PyCodeObject* const code = PyFrame_GetCode(frame);
+      const int flags = code->co_flags;
+      Py_DECREF(code);
+      if (caller.frame != nullptr && (flags & (CO_COROUTINE | CO_ASYNC_GENERATOR)) == 0) {
+        break;
+      }
+      if ((flags & (CO_GENERATOR | CO_ASYNC_GENERATOR)) != 0) {
+        return {.frame = frame, .context = nullptr};
+      }
+      if ((flags & CO_COROUTINE) != 0) {
+        caller.frame = frame;
+      }
+      frame = PyFrame_GetBack(frame);
+      Py_XDECREF(frame);  // The stack keeps it alive.
+    }
+    return caller;
+  }
 
   std::vector<Block> blocks_;
   bool is_interleaved_ = false;

@@ -73,6 +73,12 @@ void WriteExpiring(Transaction& transaction, std::chrono::milliseconds lifetime,
   transaction.SetWriteOptions({.durability = Durability::kProcess});
 }
 
+// The consumer of a generator never sees the exception that closes it.
+bool IsClosingGenerator() {
+  const auto handled = py::reinterpret_steal<py::object>(PyErr_GetHandledException());
+  return PyErr_GivenExceptionMatches(handled.ptr(), PyExc_GeneratorExit) != 0;
+}
+
 class Batch {
  public:
   explicit Batch(const Database& database)
@@ -158,8 +164,9 @@ class Batch {
       return false;
     }
     if (has_raised || nesting.has_lost_writes() || position != BlockNesting::Position::kOuter) {
+      const bool loses_writes_unseen = has_raised && size() > 0 && IsClosingGenerator();
       DiscardPendingFrom(0);
-      nesting.set_has_lost_writes(nesting.has_block());
+      nesting.set_has_lost_writes(nesting.has_block() || loses_writes_unseen);
       if (!has_raised) {
         BlockNesting::ThrowLostWrites();
       }

@@ -400,8 +400,9 @@ class Batch:
         only the outer block commits. On its own, the view's block commits the whole batch.
 
         An exception in an inner block, or the view's `discard`, undoes only the writes of that
-        block. If another thread or task has used the batch during that block, the end of the outer
-        block raises `firn.Closed` and writes nothing.
+        block. If the batch was used meanwhile by another thread, task or generator, or by the
+        consumer of a generator that yields in that block, the end of the outer block raises
+        `firn.Closed` and writes nothing.
         """
     def commit(self, *, durability: _Durability | None = None) -> None:
         """Applies the writes atomically, and empties the batch.

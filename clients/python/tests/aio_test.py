@@ -265,6 +265,52 @@ async def test_tasks_with_interleaved_blocks_commit_all_or_nothing(database, kin
     assert await listed(database) == [b"a", b"a0", b"b", b"b0", b"b1"]
 
 
+@pytest.mark.parametrize("kind", ["batch", "transaction"])
+async def test_a_paused_generator_or_coroutine_loses_no_write_of_its_consumer(database, kind):
+    async def generate(whole):
+        async with whole.keyspace(database) as view:
+            view["a"] = "generator"
+            yield
+
+    async def pause(whole):
+        async with whole:
+            await asyncio.Event().wait()
+
+    for closes in True, False:
+        with pytest.raises(firn.Closed, match="nothing was written"):
+            async with getattr(database, kind)() as whole:
+                await anext(generator := generate(whole))
+                whole["b"] = "consumer"
+                if closes:
+                    await generator.aclose()
+        await generator.aclose()
+    with pytest.raises(firn.Closed, match="nothing was written"):
+        async with getattr(database, kind)() as whole:
+            task = asyncio.create_task(pause(whole), context=asyncio.current_task().get_context())
+            await asyncio.sleep(0)
+            whole["b"] = "consumer"
+            task.cancel()
+            await asyncio.wait([task])
+    assert await listed(database) == []
+    async with getattr(database, kind)() as whole:
+        async for _ in generate(whole):
+            whole["b"] = "consumer"
+    assert await listed(database) == [b"a", b"b"]
+
+
+async def test_a_batch_undoes_the_awaited_writes_of_an_inner_block(database):
+    async def fail(view):
+        view["failed"] = "1"
+        raise LookupError
+
+    async with database.batch() as batch:
+        batch["kept"] = "1"
+        with contextlib.suppress(LookupError):
+            async with batch.keyspace(database) as view:
+                await fail(view)
+    assert await listed(database) == [b"kept"]
+
+
 async def test_transact_refuses_work_that_has_captured_the_transaction(database):
     async def body(transaction):
         async def rest():

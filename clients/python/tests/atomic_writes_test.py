@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests batches and transactions with temporary handles, reused buffers and failures."""
+import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -187,6 +188,72 @@ def test_a_batch_undoes_no_write_of_another_thread(database):
         batch["credit"] = "1"
         with pytest.raises(firn.Closed, match="nothing was written"):
             batch.commit()
+    with batch:
+        batch["later"] = "1"
+    assert list(database) == [b"later"]
+
+
+def paused_in(block):
+    """Returns a generator that has yielded inside `block`."""
+    def generate():
+        with contextlib.suppress(LookupError), contextlib.ExitStack() as stack:
+            stack.enter_context(block)["a"] = "generator"
+            yield
+
+    generator = generate()
+    next(generator)
+    return generator
+
+
+def inner_block(whole, database):
+    return whole if isinstance(whole, firn.BulkLoad) else whole.keyspace(database)
+
+
+@pytest.mark.parametrize("kind", ["batch", "transaction", "bulk_load"])
+@pytest.mark.parametrize("end", [lambda generator: generator.close(), lambda generator: generator.throw(LookupError),
+                                 lambda generator: None], ids=["closed", "failed", "still paused"])
+def test_a_generator_loses_no_write_of_its_consumer(end, kind, database):
+    with pytest.raises(firn.Closed, match="nothing was written"), getattr(database, kind)() as whole:
+        generator = paused_in(inner_block(whole, database))
+        whole["b"] = "consumer"
+        with contextlib.suppress(StopIteration):
+            end(generator)
+    generator.close()
+    assert not database
+
+
+def test_transact_raises_while_a_generator_is_inside_a_block(database):
+    kept = []
+    with pytest.raises(firn.Closed, match="outlasted"):
+        database.transact(lambda transaction: kept.append(paused_in(transaction)))
+    assert not database
+
+
+@pytest.mark.parametrize("kind", ["batch", "transaction", "bulk_load"])
+def test_a_generator_that_finishes_commits_with_its_consumer(kind, database):
+    with getattr(database, kind)() as whole, ThreadPoolExecutor() as pool:
+        generator = paused_in(inner_block(whole, database))
+        whole["b"] = "consumer"
+        pool.submit(list, generator).result()
+    assert list(database) == [b"a", b"b"]
+
+
+def test_a_closed_generator_undoes_only_its_own_writes(database):
+    with database.batch() as batch:
+        batch["before"] = "1"
+        paused_in(batch).close()
+        batch["after"] = "1"
+    assert list(database) == [b"after", b"before"]
+
+
+def test_a_commit_raises_after_a_closed_generator_has_emptied_the_batch(database):
+    batch = database.batch()
+    generator = paused_in(batch.keyspace(database))
+    batch["b"] = "consumer"
+    generator.close()
+    with pytest.raises(firn.Closed, match="generator was closed"):
+        batch.commit()
+    batch.discard()
     with batch:
         batch["later"] = "1"
     assert list(database) == [b"later"]
