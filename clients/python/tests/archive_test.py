@@ -85,6 +85,20 @@ def test_an_empty_directory_serves_more_than_its_local_limit(tmp_path):
             firn.open_reader(tmp_path / "second")
 
 
+def test_the_archive_brings_back_the_writes_of_a_lost_log(tmp_path, archive):
+    subprocess.run([sys.executable, "-c", """if True:
+        import firn, os, sys
+        database = firn.open(sys.argv[1], archive=sys.argv[2])
+        database.put("key", "newest", durability="disk")
+        database.sync_archive(timeout=60)
+        os._exit(0)""", tmp_path / "a.db", archive], check=True)
+    for log in (tmp_path / "a.db").glob("*.wal"):
+        log.unlink()
+    with firn.open(tmp_path / "a.db", archive=archive) as database:
+        assert database["key"] == b"newest"
+    assert "unless the archive has them" in (tmp_path / "a.db/EVENTS.log").read_text()
+
+
 def test_a_reader_follows_the_archive(tmp_path, archive):
     with (firn.open(tmp_path / "a.db", archive=archive) as database,
           firn.open_archive_reader(archive, poll_interval=0, cache_bytes=1 << 20) as reader):
