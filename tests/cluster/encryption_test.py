@@ -165,8 +165,8 @@ def test_a_plaintext_copy_warns_or_is_refused_if_its_data_has_a_key(keys, tmp_pa
     outputs = (tmp_path / f"output{number}" for number in itertools.count())
     key, database = [KEY, keys[0]] if has_key else [], tmp_path / "db"
 
-    def warns(*command, exit_code=0):
-        return PLAINTEXT in run(*command, next(outputs), exit_code=exit_code).stderr
+    def warns(*command):
+        return PLAINTEXT in run(*command, next(outputs)).stderr
 
     def needs_key(*source):
         output = next(outputs)
@@ -200,7 +200,8 @@ def test_a_plaintext_copy_warns_or_is_refused_if_its_data_has_a_key(keys, tmp_pa
     assert needs_key("--data", database) == needs_key("--data", tmp_path / "second") == has_key
     for command in (["dump", "--data", database], ["repair", database, "--to"]):
         assert warns(*command) == has_key, command
-    assert warns("repair", node.data / "store-1", "--to", exit_code=3) == has_key
+    said = run("repair", node.data / "store-1", "--to", tmp_path / "repaired", exit_code=3).stderr
+    assert (PLAINTEXT in said) == needs_key("--data", tmp_path / "repaired") == has_key
     with Member(tmp_path / "copy") as copy:
         run("restore", tmp_path / "archive", "--data", copy.data, *key)
         assert needs_key("--endpoints", copy.start().addresses["client"]) == has_key

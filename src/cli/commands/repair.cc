@@ -137,7 +137,10 @@ int RunRepair(const std::string& from, const std::string& to) {
           node + " --to NEW' to keep them");
     }
     const int exit_code = Report(to, *report);
-    if (DirectoryHasArchiveKey(from)) {
+    if (DirectoryHasArchiveKey(from)) {  // A node has the mark beside its store, not in it.
+      if (const Result<void> marked = WriteEncryptionMark(*PosixFileSystem(), target); !marked) {
+        return Fail(kRepairVerb, marked.error());
+      }
       PrintWarning(kRepairVerb, PlaintextWarning(to, kPlaintextDirectoryAdvice));
     }
     const Result<void> transferred = TransferOwnership(target, owner);
