@@ -116,7 +116,8 @@ Result<void> CheckFolderTakesPlaintext(FileSystem& files, const std::string& fol
   return Error{ErrorCode::kInvalidArgument,
                folder +
                    ": the database has an archive key, but this backup would not be encrypted: "
-                   "use 'firn backup --archive-key-file', or to allow plaintext, create the file " +
+                   "use 'firn backup --archive-key-file', or to allow plaintext, create that "
+                   "folder and the file " +
                    consent};
 }
 
