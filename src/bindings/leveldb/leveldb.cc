@@ -350,7 +350,7 @@ firn::Result<firn::Database> OpenGuarded(const std::string& name, const firn::Op
   const bool is_new = format == firn::DirectoryFormat::kNone;
   if (!options.in_memory && !name.empty() &&
       (is_new ? options.create_if_missing : !options.error_if_exists) &&
-      firn::CheckDatabaseLocation(name, is_new)) {
+      firn::CheckDatabaseLocation(name, is_new).has_value()) {
     const std::shared_ptr<firn::FileSystem> files = firn::PosixFileSystem();
     static_cast<void>(files->CreateDirectory(name));
     static_cast<void>(files->CreateDirectory(firn::JoinPath(name, firn::kGuardDirectoryName)));
