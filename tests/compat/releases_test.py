@@ -27,7 +27,7 @@ def test_every_copy_of_the_version_is_current():
 
 
 def test_the_manual_lists_every_release():
-    listed = re.findall(r"(?m)^\| (\d\S+) \|", (ROOT / "CHANGELOG.md").read_text())
+    listed = re.findall(r"(?m)^\| (\d+\.\S+) \|", (ROOT / "CHANGELOG.md").read_text())
     assert listed == [version for version, _ in RELEASES]
 
 
