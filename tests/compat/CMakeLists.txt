@@ -32,6 +32,15 @@ if(FIRN_SERVER)
   firn_released_manual(server extended tests/manual deploy_test.py ops_test.py -k "not test_rollback")
   firn_released_manual(recipes extended tests/recipes python_test.py
     ENVIRONMENT PYTHONPATH=${FIRN_PYTHON_PATH}:${PROJECT_SOURCE_DIR}/examples/python:${PROJECT_SOURCE_DIR}/tests/manual)
+  set(go_folder FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go)
+  firn_released_manual(etcd outside tests/etcd recovery_pages_test.py kubernetes_pages_test.py
+    ENVIRONMENT ${go_folder} FIRN_ETCD=release)
+  # From here on, the cases that are left out are slow, and follow no further section of a page.
+  firn_released_manual(kubernetes outside tests/kubernetes install_test.py recovery_test.py
+    -k "not (members_are_spread or second_cluster)" ENVIRONMENT ${go_folder})
+  firn_released_manual(java outside tests/manual stubs_test.py java_test.py -k "not it_outlasts"
+    ENVIRONMENT PYTHONPATH=${FIRN_PYTHON_PATH}:${PROJECT_SOURCE_DIR}/tests/scenarios)
+  set_tests_properties(compat.manual.java PROPERTIES RESOURCE_LOCK maven)
   if(FIRN_NODE)
     firn_released_manual(nodejs processes tests/manual nodejs_test.py)
   endif()

@@ -22,7 +22,7 @@ EDITS = tomllib.loads(pathlib.Path(__file__).with_name("upgrade_steps.toml").rea
 
 
 def take_upgrade_steps(tree: pathlib.Path) -> None:
-    for edit in (*EDITS.get("step", ()), *EDITS.get("wording", ())):
+    for edit in (*EDITS.get("step", ()), *EDITS.get("wording", ()), *EDITS.get("erratum", ())):
         for name in edit["files"]:
             text = (tree / name).read_text("utf-8")
             assert edit["old"] in text, f"{name} of {LAST_RELEASE} lacks {edit['old']!r}"
@@ -40,6 +40,9 @@ def main(folder: str, *arguments: str) -> int:
             print(f"# SKIP {skip}")
             return 0
         take_upgrade_steps(tree)
+        # A test may read a file of an earlier commit.
+        (tree / ".git/objects/info/alternates").write_bytes(subprocess.check_output(
+            ["git", "rev-parse", "--path-format=absolute", "--git-path", "objects"], cwd=ROOT))
         path = os.environ["PYTHONPATH"]
         for name in RELEASED_FOLDERS:
             path = path.replace(f"{ROOT / name}/", f"{tree / name}/")

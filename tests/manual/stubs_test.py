@@ -94,7 +94,7 @@ def check_fences(node, run_example):
         run_example([proxy.address])
         proxy.plan("Commit", "hold")
         assert "never applied" in failure()
-        assert proxy.deliver() == [grpc.StatusCode.ABORTED]
+        assert proxy.deliver() == [grpc.StatusCode.FAILED_PRECONDITION]  # The example has closed its session.
         proxy.plan("Commit", "hold", "hold")
         text = failure()
         held = database_pb2.CommitRequest.FromString(proxy.held[0].request).request_id
