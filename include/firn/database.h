@@ -176,7 +176,8 @@ class Database {
   //
   // Open refuses a node's data directory, and a URL that is not a cluster's, such as "s3://bucket".
   // To create a directory whose path looks like a URL, put "./" before the path. A new path must
-  // not end in the parameters of a URL, as "shop.db?mirror=1s" does.
+  // not end in the parameters of a URL, as "shop.db?mirror=1s" does, or lie directly inside another
+  // database. The store of a server's node is refused, because it lacks the writes of the Raft log.
   //
   // Keep jobs that clean up logs away from the directory. Open returns kCorruption if a WAL file
   // with synced writes was deleted. It can miss that loss if the power failed within about half a
@@ -358,7 +359,6 @@ class Database {
                                                            const ReadOptions& options = {}) const;
 
   // Returns whether `key` has a value. It reads no large value and calls no merge operator.
-  // `if (Contains(key))` tests only for an error: the answer is the result's value.
   Result<bool> Contains(std::string_view key, const ReadOptions& options = {}) const;
   // Returns for each of `keys` whether it has a value, without reading the values.
   Result<std::vector<bool>> MultiContains(std::span<const std::string_view> keys,
