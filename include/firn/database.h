@@ -318,9 +318,9 @@ class Database {
 
   // Decides the outcome of a write that failed with kUnknownOutcome (firn/write_outcome.h). If the
   // write has not been applied yet, it never will be. Any handle or process of the same user may
-  // ask, repeatedly. Another user always gets kForgotten, although the write may still be applied.
-  // Returns kUnknownOutcome again if the cluster cannot decide yet, and kInvalidArgument if the ID
-  // is not from this cluster.
+  // ask, repeatedly. Returns kUnknownOutcome again if the cluster cannot decide yet, or if another
+  // user asks while the write can still be applied, and kInvalidArgument if the ID is not from this
+  // cluster.
   //
   // The handle that sent the write also settles it by itself: at once if it can, and otherwise
   // before its next read or write. That next call returns kUnavailable while the cluster cannot
