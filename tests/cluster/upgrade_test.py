@@ -442,8 +442,9 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
         await all_agree(cluster)
 
 
-async def test_old_tokens_begin_to_expire_once_all_nodes_are_replaced(grown, tmp_path):
-    old = await asyncio.to_thread(build, "0.6.0")
+@pytest.mark.parametrize("release", ["0.6.0"])
+async def test_old_tokens_begin_to_expire_once_all_nodes_are_replaced(grown, tmp_path, release):
+    old = await asyncio.to_thread(build, release)
     machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
 
     class Shifted(Loopback):

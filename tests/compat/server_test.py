@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import tarfile
 import tempfile
+import time
 import urllib.error
 import urllib.request
 
@@ -19,10 +20,11 @@ import grpc
 import pytest
 
 from database_sample import DatabaseCalls, read_rounds
+from faulty_machine import FaultyMachine, build_library
 from firn.v1 import cluster_pb2, kv_pb2
 from namespaces import private_network
 from program import PROGRAM, clean_environment
-from servers import FirnAsEtcd, FirnWithStubs
+from servers import FirnAsEtcd, FirnServer, FirnWithStubs, NotReady
 from session_sample import ExchangeSample, SessionSample, await_highest_level
 from wire import Wire
 
@@ -37,6 +39,17 @@ STORED = (
     "server-level-5",
     "server-level-6",
     "server-de955f9",
+)
+# In server-level-10, 0.6.0 issued the first two tokens. Root logged in when the level rose. Ann used hers
+# 11 hours later, and root after 11 and 22 hours. That last use is only in the log.
+LEVEL_10_SINCE = 1799549054
+LEVEL_10_TOKENS = (
+    "ann.1.65492ab52bfbb53fd6dad1e89e3f6e2ff3dfb053906aa3692b53b2f2d898b4d3c3"
+    "85054fc90bcbcc2c45fa886d1ba99ef43113c2c99ab6763880f5a460d42501",
+    "bob.1.65c70189defbe6b1c0b3f5f3b1e17fa846f21c3ad76d191a899128239af5fac481"
+    "e7793fe2385abc19879ca7009edd3b15cdbc575895eae4899d6d3183c6840b",
+    "root.1.2887dab661bf999062413cdfa12a4a454510a97ebc78f0b2da942dd6ac7433149"
+    "02269aaedb2f96abe5b82a4653be7b1444a8d4ab8d1de26899ffc3a2f683a04f0b98eda06",
 )
 
 
@@ -345,3 +358,43 @@ class TestStored:
             assert (status.cluster_id, status.origin_id) == (0x95d6b24b6b66cc51, 0xca5f1eeb17f00248)
             assert {key: value for key, value in everything(server).items()
                     if not key.startswith(b"session/")} == sample()
+
+    @pytest.mark.parametrize("hours, valid", [
+        (11, ["ann", "bob", "root"]), (20, ["ann", "root"]), (30, ["root"]), (40, [])])
+    def test_tokens_count_from_their_noted_uses(self, tmp_path: pathlib.Path, hours: int,
+                                                valid: list[str]) -> None:
+        unpack("server-level-10", tmp_path)
+        machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+        machine.shift_clock(LEVEL_10_SINCE + 3600 * hours - int(time.time()))
+
+        class Shifted(FirnWithStubs):
+            wrapper = machine.wrapper
+
+        with Shifted(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
+            server.await_condition(lambda: has_a_leader(server))
+            accepted = []
+            for token in LEVEL_10_TOKENS:
+                try:
+                    server.kv.Get(kv_pb2.GetRequest(key=b"k"), timeout=60, metadata=[("token", token)])
+                    accepted.append(token.split(".")[0])
+                except grpc.RpcError as error:
+                    assert error.code() == grpc.StatusCode.UNAUTHENTICATED
+            assert accepted == valid
+
+    def test_a_node_that_has_refused_strangers_is_not_checked_for_a_lockout(
+            self, tmp_path: pathlib.Path) -> None:
+        with tarfile.open(FOLDER / "server-level-10.tar.xz") as archive:
+            archive.extractall(tmp_path / "data")
+        firn("cert", "dev", "--directory", tmp_path / "certs", "--nodes", "1")
+        settings = {f"tls_{name}": tmp_path / "certs" / file for name, file in (
+            ("certificate", "node-1.pem"), ("key", "node-1.key"), ("client_ca", "ca.pem"))}
+        addresses = tmp_path / "data/ADDRESSES"
+        stored = addresses.read_text()
+        with FirnServer(tmp_path) as server:
+            addresses.write_text(stored.removesuffix("strangers refused\n"))
+            server.serve(settings)
+            with pytest.raises(NotReady, match="set tls-client-certificates"):
+                server.await_ready()
+            addresses.write_text(stored)
+            server.serve(settings)
+            server.await_ready()
