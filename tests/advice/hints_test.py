@@ -25,6 +25,7 @@ def case(source, flag, command, changes, given=""):
          {("more", None): {}} | put("a", "1", keyspace="more")),
     case("cli/store/batch_lines.cc", "--literal", "batch", put("a", "C:\\Users"), "put a C:\\Users\n"),
     case("cli/store/batch_lines.cc", "--allow-empty", "batch", put("a", "1") | put("b", ""), "put a 1\nput b \n"),
+    case("cli/store/batch_lines.cc", "--no-final-newline", "batch", put("a", "1") | put("b", "2"), "put a 1\nput b 2"),
     case("cli/commands/batch.cc", "--no-expiry", "batch", put("a", "1") | put("b", ""), "a\t1\nb\t\n")])
 @pytest.mark.parametrize("on_node", [False, True])
 def test_the_advised_flag_changes_only_the_named_keys(user, command, flag, changes, given, on_node):
@@ -291,7 +292,7 @@ def test_a_directory_of_etcd_goes_to_the_command_that_serves_it(user):
 
 @needs_etcd
 @follows(*hints("cluster/takeover/etcd_directory.cc", "firn restore", "--skip-hash-check"),
-         *hints("cli/commands/hash_check_flag.h", "--skip-hash-check"))
+         *hints("cli/commands/restore_etcd_snapshot.cc", "--skip-hash-check"))
 def test_etcds_database_is_taken_without_its_log(user):
     etcd = "--etcd-endpoint 127.0.0.1:2379"
     node = user.serve_sample()

@@ -86,7 +86,7 @@ async def test_scan_returns_batched_writes_in_order(firn):
 async def test_a_long_scan_spans_pages(firn):
     lines = [f"put key{i:05} {'v' * 500}" for i in range(20000)]
     for start in range(0, len(lines), 2000):
-        firn("batch", stdin="\n".join(lines[start:start + 2000]).encode())
+        firn("batch", "--no-final-newline", stdin="\n".join(lines[start:start + 2000]).encode())
     assert [entry["key"] for entry in firn("scan", "--keys-only")] == [
         f"key{i:05}" for i in range(20000)]
     assert len(firn("scan", "--limit", "15000")) == 15000

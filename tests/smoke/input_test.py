@@ -135,7 +135,7 @@ def test_a_batch_applies_all_lines_or_none():
     lines = "".join(f"put row:{number} x\n" for number in range(10_001))
     for last, flags in (("ptu a b", ()), ("ptu a b", ("--at-once", 2)), (r"put a C:\temp", ()),
                         (f"put {'k' * 70_000} x", ())):
-        run("batch", *flags, *DATA, given=lines + last, exit_code=2)
+        run("batch", *flags, *DATA, given=f"{lines}{last}\n", exit_code=2)
         assert run("count", *DATA).stdout == "1\n"
     run("batch", "--data", "new", "--create", given="ptu a b", exit_code=2)
     assert not os.path.exists("new")

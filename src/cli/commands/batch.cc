@@ -102,6 +102,8 @@ void AddBatchCommand(const ClientRoot& root) {
   command.argument("--literal").Excludes({"--escaped", "--hex", "--base64"});
   const bool& allows_empty = command.Flag("--allow-empty", "Let 'put KEY' store an empty value");
   const bool& drops_expiry = command.Flag("--no-expiry", "Accept the lines of 'firn scan'");
+  const bool& lacks_end =
+      command.Flag("--no-final-newline", "A piped last line without a line end is complete");
   const auto& file = command.Option("--file", "Read this file instead of standard input");
   const auto& size = UnsignedOption(command, "--at-once",
                                     "Split the input into atomic batches of this many operations");
@@ -114,7 +116,8 @@ void AddBatchCommand(const ClientRoot& root) {
     const LineFormat format{.notation = context.notation,
                             .is_json = context.is_json,
                             .keeps_backslashes = literal,
-                            .allows_empty = allows_empty};
+                            .allows_empty = allows_empty,
+                            .may_lack_last_line_end = lacks_end};
     FIRN_TRY_ASSIGN(const BatchInput input, ReadBatchLines(lines, format));
     if (input.operations.empty()) {
       return Error{ErrorCode::kInvalidArgument,

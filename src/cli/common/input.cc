@@ -97,6 +97,8 @@ Result<std::optional<std::string>> InputLines::Next() {
   }
   if (line.ends_with('\n')) {
     line.pop_back();
+  } else {
+    may_be_truncated_ = std::ftell(file_.get()) < 0;
   }
   while (line.starts_with(kByteOrderMark)) {  // An empty file may consist of its mark.
     line.erase(0, kByteOrderMark.size());

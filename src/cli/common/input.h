@@ -32,6 +32,8 @@ class InputLines {
   // start of a line, where concatenated files have them. Fails with kIo, or kInvalidArgument if the
   // line is too long or the text cannot be decoded.
   Result<std::optional<std::string>> Next();
+  // Whether that line has no end and came through a pipe, whose writer may have failed within it.
+  bool may_be_truncated() const { return may_be_truncated_; }
 
  private:
   using File = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
@@ -44,6 +46,7 @@ class InputLines {
   std::string name_;
   File file_;
   bool is_at_start_ = true;
+  bool may_be_truncated_ = false;
   std::optional<std::string> decoded_;  // The whole text, if it needed a conversion.
   std::size_t decoded_offset_ = 0;
 };

@@ -196,6 +196,11 @@ Result<BatchInput> BatchParser::Parse(InputLines& lines) && {
                        (has_inner_cr ? "; if lines end in CR alone, save them with LF" : "")};
     }
   }
+  if (lines.may_be_truncated() && !format_.may_lack_last_line_end) {
+    return BadLine("line " + std::to_string(number_) +
+                   " has no line end, and may be truncated: pass --no-final-newline if it is "
+                   "complete");
+  }
   if (!ambiguous_.empty()) {
     return BadLine("all lines look like comments; for keys that start with #, use --hex");
   }

@@ -22,6 +22,7 @@ struct LineFormat {
   bool is_json = false;
   bool keeps_backslashes = false;  // Reads literal text without decoding escapes.
   bool allows_empty = false;       // "put KEY" stores an empty value.
+  bool may_lack_last_line_end = false;
 };
 
 // Includes the newline.
