@@ -40,8 +40,10 @@ Napi::Object Scan::New(const Napi::Object& given, Setup setup) {
 
 Napi::Value Scan::Format::operator()(Napi::Env env, const async::Row& row) const {
   const Napi::Array entry = Napi::Array::New(env, 2);
-  entry.Set(0U, keys ? ValueOf(env, row.key, key_as_text) : env.Undefined());
-  entry.Set(1U, values ? ValueOf(env, row.value, value_as_text) : env.Undefined());
+  const Napi::Value value = values ? ValueOf(env, row.value, value_as_text) : env.Undefined();
+  const bool has_key = keys || (values && value_as_text && !value.IsString());  // For the refusal.
+  entry.Set(0U, has_key ? ValueOf(env, row.key, key_as_text) : env.Undefined());
+  entry.Set(1U, value);
   if (expiry) {
     entry.Set(2U, DateOf(env, row.expires));
   }

@@ -5,13 +5,16 @@
 
 #include <napi.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/utf8.h"
 #include "db/read/read_mode.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -27,9 +30,29 @@ inline std::string BytesOf(const Napi::Value& value) {
   return value.ToString().Utf8Value();
 }
 
-// Returns a string if `as_text`, otherwise a Buffer.
+// Passes over ASCII in blocks, so that it costs little beside making the string.
+inline bool IsUtf8(std::string_view bytes) {
+  std::uint64_t words[4];
+  for (std::size_t at = 0; at < bytes.size();) {
+    if (bytes.size() - at >= sizeof words) {
+      std::memcpy(words, bytes.data() + at, sizeof words);
+      if (((words[0] | words[1] | words[2] | words[3]) & 0x8080808080808080) == 0) {
+        at += sizeof words;
+        continue;
+      }
+    }
+    for (const std::size_t end = std::min(at + sizeof words, bytes.size()); at < end;) {
+      if (!TakeCodePoint(bytes, at)) {
+        return false;
+      }
+    }
+  }
+  return true;
+}
+
+// Returns a string if `as_text` and the bytes are UTF-8, otherwise a Buffer (see lib/text.js).
 inline Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text) {
-  if (as_text) {
+  if (as_text && IsUtf8(bytes)) {
     return Napi::String::New(env, bytes.data(), bytes.size());
   }
   return Napi::Buffer<char>::Copy(env, bytes.data(), bytes.size());

@@ -6,14 +6,15 @@
 const ModuleError = require('module-error')
 const { ChangeReader } = require('./change-reader')
 const { kDatabase, invalidArgument } = require('./internal')
-const { fromKeyspaceName, toSignal, toWait } = require('./option-values')
+const { toSignal, toWait } = require('./option-values')
+const { textOrBytes, withKey } = require('./text')
 
 // A generator that is dropped before its end never runs its `finally`.
 const droppedStreams = new FinalizationRegistry(reader => reader.stop())
 
-const decoderOf = encoding => (bytes) => {
+const decoderOf = encoding => (bytes, key) => {
   try {
-    return encoding.decode(encoding.format === 'utf8' ? bytes.toString() : bytes)
+    return encoding.decode(encoding.format === 'utf8' ? withKey(textOrBytes(bytes), key) : bytes)
   } catch (cause) {
     throw new ModuleError("Could not decode a change: if keyspaces differ in their encodings, use 'buffer'", { code: 'LEVEL_DECODE_ERROR', cause })
   }
@@ -37,10 +38,10 @@ function localKeyOf (level) {
 }
 
 function decodeChange ({ sequence, endsBatch, type, keyspace, key, value, upper, expires, writeTime }, { localKey, decodeKey, decodeValue }) {
-  const change = { sequence, endsBatch, type, keyspace: keyspace.length > 0 ? fromKeyspaceName(keyspace) : undefined }
+  const change = { sequence, endsBatch, type, keyspace: keyspace.length > 0 ? textOrBytes(keyspace) : undefined }
   if (type === 'clear') return { ...change, gte: localKey(key), lt: localKey(upper) }
   change.key = decodeKey(localKey(key))
-  if (type === 'put') return { ...change, value: decodeValue(value), expires }
+  if (type === 'put') return { ...change, value: decodeValue(value, change.key), expires }
   if (type === 'del') return change
   change.value = type === 'add' ? BigInt(value.toString()) : value
   if (expires !== undefined) change.expires = expires

@@ -18,10 +18,11 @@ const native = require('./native')
 const { OptionChecker, checkStaticCall } = require('./option-checker')
 const { PLACES } = require('./option-names')
 const {
-  checkText, checkCounts, checkArchive, toKeyspaceName, fromKeyspaceName, toMoment, toArchiveKey, fromClassicOptions,
+  checkText, checkCounts, checkArchive, toKeyspaceName, toMoment, toArchiveKey, fromClassicOptions,
   toDatabaseOptions
 } = require('./option-values')
 const { withoutSecrets } = require('./secrets')
+const { textOrBytes } = require('./text')
 const { WriteGate } = require('./write-gate')
 
 // The milliseconds for which close() waits for reads while a cluster answers none.
@@ -164,7 +165,7 @@ class FirnLevel extends BaseKeyspace {
   async keyspaces (options) {
     this[kOptionChecker].checkUnobserved(options, PLACES.keyspaces)
     await Promise.all(this.#keyspaceCalls.values())
-    return (await whenOpen(this, () => this[kNativeDatabase].keyspaces())).map(fromKeyspaceName)
+    return (await whenOpen(this, () => this[kNativeDatabase].keyspaces())).map(textOrBytes)
   }
 
   async dropKeyspace (name, options) {

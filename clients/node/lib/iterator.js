@@ -4,6 +4,7 @@
 const { AbstractIterator } = require('abstract-level')
 const { TRANSACTION } = require('./internal')
 const { paced } = require('./pacing')
+const { withKey } = require('./text')
 
 const BATCH_SIZE_MAX = 1024
 const FETCH_SIZE_MAX = 2 ** 32 - 1 // The native scan counts in 32 bits.
@@ -15,10 +16,12 @@ class FirnIterator extends AbstractIterator {
   #next = 0
   #batchSize
   #failure
+  #hasTextValues
 
   constructor (db, options, scan) {
     super(db, options)
     this.#scan = scan
+    this.#hasTextValues = options.valueEncoding === 'utf8'
     // A transaction conflicts with writes to all that it has fetched.
     this.#batchSize = options[TRANSACTION] ? 1 : 16
   }
@@ -75,6 +78,7 @@ class FirnIterator extends AbstractIterator {
       this.#failure = error
       throw error
     }
+    if (this.#hasTextValues) for (const entry of this.#fetched) withKey(entry[1], entry[0])
     this.#next = 0
   }
 }

@@ -18,10 +18,12 @@ const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
 const { recordOriginals } = require('./overrides')
 const { FirnSnapshot, snapshotOf } = require('./snapshot')
 const { paced } = require('./pacing')
+const { withKey } = require('./text')
 const { transact } = require('./transact')
 const { Transaction, kState } = require('./transaction')
 
 const isText = options => options.valueEncoding === 'utf8'
+const valueOf = (key, value, options) => isText(options) ? withKey(value, key) : value
 
 // Resolves to the time at which a stored key expires.
 async function expiryOf (keyspace, key) {
@@ -79,19 +81,19 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
 
   async _get (key, options) {
     const transaction = this.#check(options, PLACES.read)
-    if (!transaction) return paced(this, this.#read('get', key, options))
-    return (await paced(this, transaction.native.getMany(this[kNative], [key], isText(options))))[0]
+    if (!transaction) return valueOf(key, await paced(this, this.#read('get', key, options)), options)
+    return valueOf(key, (await paced(this, transaction.native.getMany(this[kNative], [key], isText(options))))[0], options)
   }
 
   _getSync (key, options) {
     this.#check(options, PLACES.read)
-    return this.#read('getSync', key, options)
+    return valueOf(key, this.#read('getSync', key, options), options)
   }
 
   async _getMany (keys, options) {
     const transaction = this.#check(options, PLACES.read)
-    if (!transaction) return paced(this, this.#read('getMany', keys, options))
-    return paced(this, transaction.native.getMany(this[kNative], keys, isText(options)))
+    const read = transaction ? transaction.native.getMany(this[kNative], keys, isText(options)) : this.#read('getMany', keys, options)
+    return (await paced(this, read)).map((value, i) => valueOf(keys[i], value, options))
   }
 
   async _has (key, options) {

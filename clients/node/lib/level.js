@@ -13,6 +13,7 @@ const { checkLimit } = require('./option-checker')
 const { PLACES, SETTINGS } = require('./option-names')
 const { recordOriginals } = require('./overrides')
 const { snapshotOf } = require('./snapshot')
+const { exactEncoding } = require('./text')
 
 const kOpenFailure = Symbol('openFailure')
 
@@ -28,6 +29,7 @@ const copySettings = options => copyProperties(options, SETTINGS, copyShallow)
 // A subclass defines kDatabase, and kOpen in place of _open.
 const firnLevel = Base => class extends Base {
   #openOptions
+  #isUtf8 = this.keyEncoding().name === 'utf8' && this.valueEncoding().name === 'utf8'
 
   open (options) {
     options = copySettings(options)
@@ -76,6 +78,20 @@ const firnLevel = Base => class extends Base {
   // With a hook, put() and del() call batch() at once.
   get #defersWrites () {
     return this.status === 'opening' && this.hooks.prewrite.noop
+  }
+
+  keyEncoding (encoding) {
+    return exactEncoding(super.keyEncoding(encoding))
+  }
+
+  valueEncoding (encoding) {
+    return exactEncoding(super.valueEncoding(encoding))
+  }
+
+  // Without options, abstract-level skips keyEncoding() and valueEncoding(). That is faster, and safe for text.
+  getSync (key, options) {
+    const isText = this.#isUtf8 && typeof key === 'string' && key.isWellFormed()
+    return super.getSync(key, options ?? (isText ? undefined : {}))
   }
 
   get (key, options) {
@@ -211,6 +227,11 @@ class FirnSublevel extends firnLevel(AbstractSublevel) {
   async [kOpen] (options) {
     this[kDatabase][kOptionChecker].check(options, PLACES.sublevel, this)
     return AbstractSublevel.prototype._open.call(this, options)
+  }
+
+  // A key of the format 'utf8' may be bytes.
+  prefixKey (key, format, isLocal) {
+    return super.prefixKey(key, Buffer.isBuffer(key) && format === 'utf8' ? 'buffer' : format, isLocal)
   }
 
   _get (key, options) { return super._get(key, withoutSublevel(options, this)) }

@@ -7,6 +7,7 @@
 const { copyBytes } = require('./copies')
 const { invalidArgument } = require('./internal')
 const { checkNoHooks, checkNoOverrides } = require('./overrides')
+const { checkString } = require('./text')
 
 const kMerge = Symbol('merge')
 
@@ -14,7 +15,7 @@ const isMerge = operation => operation?.type === 'add' || operation?.type === 'a
 
 function toOperand ({ type, value }) {
   if (type === 'append') {
-    if (typeof value === 'string' || value instanceof Uint8Array) return copyBytes(value)
+    if (typeof value === 'string' || value instanceof Uint8Array) return copyBytes(checkString(value))
     throw invalidArgument('append() takes a string or a Uint8Array')
   }
   if (Number.isSafeInteger(value) || (typeof value === 'bigint' && BigInt.asIntN(64, value) === value)) return BigInt(value)

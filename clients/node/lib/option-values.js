@@ -37,12 +37,6 @@ function toKeyspaceName (name) {
   throw invalidArgument("The first argument 'name' must be a non-empty string of valid Unicode, or a non-empty Buffer")
 }
 
-// Returns a string, unless the name is not UTF-8.
-function fromKeyspaceName (bytes) {
-  const text = bytes.toString()
-  return bytes.equals(Buffer.from(text)) ? text : bytes
-}
-
 // Refuses 0, which means "never" in some stores and "now" in others.
 function toExpireAfter (value) {
   if (value == null) return undefined
@@ -136,7 +130,6 @@ module.exports = {
   checkCounts,
   checkArchive,
   toKeyspaceName,
-  fromKeyspaceName,
   toExpireAfter,
   toWait,
   toSignal,

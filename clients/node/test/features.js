@@ -3,7 +3,7 @@
 
 const test = require('tape')
 const { tupleEncoding, tupleRange } = require('..')
-const { codeOf, contents } = require('./helpers')
+const { codeOf, contents, failure } = require('./helpers')
 
 const HOUR = { expireAfter: 3_600_000 }
 
@@ -78,6 +78,88 @@ function testFeatures (open) {
     await db.close()
     await db.open()
     t.is(await codeOf(Array.fromAsync(abandoned)), 'LEVEL_DATABASE_NOT_OPEN')
+  })
+
+  // Issue 150: both directions replaced what they could not convert by U+FFFD.
+  test('a key, value or bound that its encoding would change is refused', async function (t) {
+    const db = await open(t)
+    const half = 'a\ud83d'
+    for (const level of [db, db.sublevel('s'), await db.keyspace('k')]) {
+      const inputs = [[half], [half, 'buffer'], [half, 'view'], ['zz', 'hex'], ['abc', 'hex'],
+        ['a*', 'base64'], [1, { format: 'utf8', encode: () => half, decode: Number }]]
+      for (const [bad, encoding] of inputs) {
+        const [asKey, asValue] = encoding ? [{ keyEncoding: encoding }, { valueEncoding: encoding }] : []
+        const calls = [
+          ...['get', 'getSync', 'has', 'del'].map(method => () => level[method](bad, asKey)),
+          ...['getMany', 'hasMany'].map(method => () => level[method]([bad], asKey)),
+          ...[['put', bad, '', asKey], ['put', 'k', bad, asValue]].flatMap(([type, key, value, options]) => [
+            () => level.put(key, value, options),
+            () => level.batch([{ type, key: 'first', value: '' }, { type, key, value, ...options }]),
+            () => level.batch().put(key, value, options).write(),
+            () => db.transact(transaction => transaction.keyspace(level).put(key, value, options))
+          ]),
+          () => level.keys({ gte: bad, ...asKey }),
+          () => level.keys(asKey).seek(bad),
+          () => level.clear({ lt: bad, ...asKey }),
+          () => level.changesSince(0, { prefix: bad, ...asKey }),
+          () => level.append('k', half)
+        ]
+        for (const call of calls) t.is(await codeOf(call), 'FIRN_INVALID_ARGUMENT', `${call} with ${encoding}`)
+      }
+      t.same(await contents(level), {})
+    }
+    t.match((await failure(db.put(half, ''))).message, /The key or value 'a\\ud83d' has a lone surrogate.*'buffer'/)
+    const texts = { 'a\ufffd': '\ufffd', 'a\u{1f600}': 'é'.repeat(99) }
+    for (const [key, value] of Object.entries(texts)) await db.put(key, value)
+    t.same(await contents(db), texts)
+    t.same(await db.keys({ gt: 'a\xff', lt: 'a\uffff' }).all(), ['a\ufffd'])
+    await db.put('mark', new Uint8Array(Buffer.from('\ufeffa')))
+    await db.put('json', half, { valueEncoding: 'json' })
+    t.same([await db.get('mark'), await db.get('json', { valueEncoding: 'json' })], ['\ufeffa', half])
+  })
+
+  test("bytes that are not UTF-8 pass through 'utf8' unchanged, and 'json' refuses to read them", async function (t) {
+    const db = await open(t, { changeRetention: HOUR.expireAfter })
+    await db.open()
+    const snapshot = db.snapshot()
+    const sequence = await snapshot.sequence()
+    await snapshot.close()
+    const json = { valueEncoding: 'json' }
+    const refuses = async (call, message) => {
+      const error = await failure(call)
+      t.match(`${error.code} ${error.cause?.message}`, message, String(call))
+    }
+    for (const level of [db.sublevel('s'), await db.keyspace('k')]) {
+      const inTransaction = read => db.transact(transaction => read(transaction.keyspace(level)))
+      const reads = [
+        options => level.get('bin', options),
+        options => level.getSync('bin', options),
+        async options => (await level.getMany(['bin'], options))[0],
+        async options => (await level.iterator(options).all())[0][1],
+        async options => (await Array.fromAsync(level.values(options)))[0],
+        options => inTransaction(view => view.get('bin', options)),
+        options => inTransaction(async view => (await view.getMany(['bin'], options))[0]),
+        options => inTransaction(async view => (await view.values(options).all())[0]),
+        async options => (await Array.fromAsync(level.changesSince(sequence, options))).at(-1).value
+      ]
+      for (const hex of ['22ff22', 'eda080', 'c080', 'f09f98', '61'.repeat(40) + '80' + '61'.repeat(40)]) {
+        await level.put('bin', Buffer.from(hex, 'hex'))
+        t.is(await level.get('bin', { valueEncoding: 'hex' }), hex)
+        for (const read of reads) {
+          t.same(await read(), Buffer.from(hex, 'hex'), String(read))
+          await refuses(() => read(json), /^LEVEL_DECODE_ERROR The value of the key '(!s!)?bin' is not UTF-8: .*valueEncoding 'buffer'/)
+        }
+      }
+      const keys = [Buffer.from([0xfe]), Buffer.from([0xff])]
+      await level.batch([{ type: 'del', key: 'bin' }, ...keys.map(key => ({ type: 'put', key, value: key }))])
+      t.same(await level.keys().all(), keys)
+      t.same([level.getSync(keys[0]), await level.values({ gt: keys[0] }).all()], [keys[0], [keys[1]]])
+      await refuses(() => level.keys({ keyEncoding: 'json' }).all(), /^LEVEL_DECODE_ERROR The key <Buffer fe> is not UTF-8: .*keyEncoding 'buffer'/)
+    }
+    await db.sublevel('j').put('bin', Buffer.from('22ff22', 'hex'))
+    const level = db.sublevel('j', json)
+    await level.open()
+    await refuses(() => level.getSync('bin'), /^LEVEL_DECODE_ERROR/)
   })
 
   test('tuple keys sort by their parts', async function (t) {
