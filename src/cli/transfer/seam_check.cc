@@ -8,6 +8,16 @@
 #include "base/text/ascii.h"
 
 namespace firn::transfer {
+namespace {
+
+// In any case or quotes. Numbers such as pandas' column names prove nothing.
+bool IsName(const Cell& cell, std::string_view name) {
+  const std::string_view word = text::Trim(cell.text);
+  return !word.empty() && word.size() == name.size() && (word[0] < '0' || word[0] > '9') &&
+         text::EqualsIgnoringCase(name, word);
+}
+
+}  // namespace
 
 void SeamCheck::AddIgnoredLine(std::string_view line) {
   if (!text::Trim(line).empty()) {
@@ -40,12 +50,20 @@ Result<void> SeamCheck::Check(const TableRow& row, std::string_view text, bool f
     return BadInput(seam +
                     "; if it is a row, give the columns other names with --skip and --columns");
   }
+  // The next file may share only the name of the key. With --columns, the file gives no names.
+  const auto is_own_name = [&](std::size_t column) {
+    return IsName(row.cells()[column], header_.written_names[column]);
+  };
+  if (options_.columns.empty() && std::ranges::any_of(header_.key_columns, is_own_name)) {
+    return BadInput("the key is the name of its column, so " + seam +
+                    "; if it is a row, replace the header with --skip and --columns");
+  }
   return {};
 }
 
-// Whether the filled cells are names of columns, in any order, case or quotes. One word is too
-// little to tell, so two of those names must differ. One column may have been renamed, unless the
-// names are letters, as in the row "7,A,B". Numbers such as pandas' column names prove nothing.
+// Whether the filled cells are names of columns, in any order. One word is too little to tell, so
+// two of those names must differ. One column may have been renamed, unless the names are letters,
+// as in the row "7,A,B".
 bool SeamCheck::ResemblesHeader(const TableRow& row) const {
   std::size_t others = 0;
   std::string_view first_name;
@@ -55,11 +73,8 @@ bool SeamCheck::ResemblesHeader(const TableRow& row) const {
     if (word.empty()) {
       continue;
     }
-    const auto is_word = [word](const std::string& name) {
-      return name.size() == word.size() && text::EqualsIgnoringCase(name, word);
-    };
-    const bool is_number = word.front() >= '0' && word.front() <= '9';
-    if (!is_number && std::ranges::any_of(header_.written_names, is_word)) {
+    const auto is_word = [&cell](const std::string& name) { return IsName(cell, name); };
+    if (std::ranges::any_of(header_.written_names, is_word)) {
       first_name = first_name.empty() ? word : first_name;
       has_two_names = has_two_names || word != first_name;
     } else if (++others > 1) {
