@@ -285,6 +285,14 @@ def test_with_a_peer_ca_a_late_join_needs_the_certificate(
     start_node(machine, **join, **certificates.peer_settings())
 
 
+def test_a_chosen_lifetime_refuses_tokens_that_have_none(start_guarded: Any) -> None:
+    guarded = start_guarded(etcd_token_ttl="0s")
+    endless = guarded.tokens["root"]
+    restart(guarded, guarded.nodes[0], etcd_token_ttl="1h")
+    assert read_error(guarded, endless) == INVALID
+    assert read_error(guarded, guarded.token_of("root")) == ""
+
+
 def test_a_token_without_a_deadline_expires_too_but_still_adds_a_member(
         start_guarded: Any, start_node: Any, machine: FaultyMachine, tmp_path: pathlib.Path) -> None:
     guarded = start_guarded(machine=machine, etcd_token_ttl="0s")

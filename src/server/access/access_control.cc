@@ -241,6 +241,8 @@ Result<std::optional<TokenClaims>> AccessControl::Verify(const std::string& toke
   if (!expiry.empty()) {
     const std::chrono::seconds first(static_cast<std::int64_t>(Decoder(expiry).Varint()));
     claims.deadline = std::make_shared<TokenDeadline>(signature, first);
+  } else if (tokens_.refuses_endless_tokens) {
+    return std::optional<TokenClaims>();
   } else if (tokens_.ttl.count() != 0) {
     claims.deadline = std::make_shared<TokenDeadline>(signature, std::nullopt);
   }

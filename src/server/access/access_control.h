@@ -36,6 +36,7 @@ class AccessControl {
     const Clock& clock;
     std::optional<JwtCodec> jwt;    // If set, only JWTs are issued and accepted.
     std::chrono::milliseconds ttl;  // For other tokens; 0 means no expiry.
+    bool refuses_endless_tokens = false;
     bool acts_as_etcd = false;
     bool has_peer_ca = false;
   };

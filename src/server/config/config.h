@@ -58,6 +58,9 @@ struct Config {
   std::uint32_t etcd_streams_max = 0;  // Per connection; 0 means no limit.
   std::string etcd_auth_token = "simple";
   std::chrono::milliseconds etcd_token_ttl{std::chrono::hours(12)};
+  // Set if the operator has chosen a lifetime, which revokes the tokens that have none. The default
+  // cannot, because other members issue such tokens until they are upgraded.
+  bool refuses_endless_tokens = false;
   EtcdRetention etcd_retention;
   std::chrono::milliseconds etcd_progress{std::chrono::minutes(10)};
   // Comma-separated node addresses, which may include this node's. If empty, a new directory founds

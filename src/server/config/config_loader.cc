@@ -320,6 +320,8 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
     loaded.config.client_certificates = net::ClientCertificates::kRequired;
     origin = kOriginWithClientCa;
   }
+  loaded.config.refuses_endless_tokens = loaded.config.etcd_token_ttl.count() != 0 &&
+                                         loaded.origins.at("etcd-token-ttl") != kDefaultOrigin;
   loaded.config.archive.is_retention_named =
       loaded.origins.at("archive-retention") != kDefaultOrigin;
   if (IsLocalServer(loaded.config)) {
