@@ -37,7 +37,7 @@ ISSUES = re.compile(r'\b(?:Warn|warn|warn_explicit|PyErr_\w*Warn\w*)\(|kWarningP
 # These issue a text that is written elsewhere. Each may occur once, so that a second use is new.
 PASSED_ON = {
     "clients/python/extension/gil.h": ("void Warn(const char* text)", "PyErr_WarnEx(PyExc_RuntimeWarning, text, 1)"),
-    "clients/python/extension/database.cc": ("Warn(copy.warning->c_str())", "Warn(warning->c_str())"),
+    "clients/python/extension/database.cc": ("Warn(plaintext->c_str())", "Warn(warning->c_str())"),
     "clients/python/extension/database.h": ("Warn(text->c_str())",),
     "clients/python/extension/transaction_warnings.h": ("Warn(text.c_str())",),
     "clients/python/firn/aio/_database.py": ("warnings.warn(warning, RuntimeWarning, stacklevel=2)",),

@@ -5,17 +5,19 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <vector>
 
+#include "db/backup.h"
 #include "env/url.h"
 #include "firn/statistics.h"
 #include "gil.h"
 #include "lifetime.h"
-#include "local_copy.h"
 #include "mirror_get.h"
 #include "open_request.h"
 #include "options.h"
@@ -24,9 +26,16 @@
 namespace firn::python {
 namespace {
 
-void WarnOfPlaintext(const LocalCopy& copy) {
-  if (copy.warning) {
-    Warn(copy.warning->c_str());
+// Before the copy is made, because the program may have made warnings errors.
+void WarnOfPlaintext(const Database& self, const char* copy) {
+  if (self.is_remote()) {
+    return;
+  }
+  const auto plaintext = self.DoInterruptibly([copy](firn::Database& database) {
+    return Result<std::optional<std::string>>(WarningForCopy(database, copy));
+  });
+  if (plaintext) {
+    Warn(plaintext->c_str());
   }
 }
 
@@ -295,18 +304,21 @@ void DefineMaintenance(DatabaseClass& type) {
           "checkpoint",
           [](const Database& self, const py::object& directory) {
             const std::string path = PathOf(directory);
-            WarnOfPlaintext(self.DoInterruptibly([path](firn::Database& database) {
-              return LocalCopy::Checkpoint(database, path);
-            }));
+            WarnOfPlaintext(self, "the checkpoint");
+            self.DoInterruptibly(
+                [path](firn::Database& database) { return database.Checkpoint(path); });
           },
           py::arg("directory"))
       .def(
           "backup",
           [](const Database& self, const py::object& folder) {
             const std::string path = PathOf(folder);
-            const LocalCopy backup = self.DoInterruptibly(
-                [path](firn::Database& database) { return LocalCopy::Backup(database, path); });
-            WarnOfPlaintext(backup);
+            // Any other folder refuses plaintext.
+            if (std::error_code ignored; std::filesystem::exists(path + "/PLAINTEXT", ignored)) {
+              WarnOfPlaintext(self, "the backup");
+            }
+            const BackupInfo backup = self.DoInterruptibly(
+                [path](firn::Database& database) { return database.Backup(path); });
             return Call(py::module_::import("os").attr("fsdecode"), BytesOf(backup.directory));
           },
           py::arg("folder"))

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import threading
+import warnings
 
 import pytest
 
@@ -250,6 +251,16 @@ def test_copies_of_a_database_with_a_key_remember_it_and_a_backup_needs_consent(
     for name in ("checkpoint", "restored"):
         with firn.open(tmp_path / name) as copy, pytest.raises(firn.InvalidArgument, match="archive key"):
             copy.backup(tmp_path / "other")
+
+
+@pytest.mark.parametrize("method", ["checkpoint", "backup"])
+def test_a_warning_that_is_an_error_stops_before_a_plaintext_copy(tmp_path, method):
+    (folder := tmp_path / "copies").mkdir()
+    (folder / "PLAINTEXT").touch()
+    with firn.open(tmp_path / "a.db", archive=tmp_path / "archive", archive_key=bytes(32)) as database:
+        with warnings.catch_warnings(action="error"), pytest.raises(RuntimeWarning, match="not encrypted"):
+            getattr(database, method)(folder if method == "backup" else folder / "checkpoint")
+    assert [path.name for path in folder.iterdir()] == ["PLAINTEXT"]
 
 
 def test_a_rotation_adds_the_new_key_and_revokes_the_old_one(tmp_path):
