@@ -24,3 +24,11 @@ def test_an_archive_of_the_library_becomes_a_database(tmp_path):
     before = sorted(os.listdir(tmp_path / "first"))
     run("restore", archive, "--data", tmp_path / "first", exit_code=1)
     assert sorted(os.listdir(tmp_path / "first")) == before
+
+
+def test_a_command_invents_no_local_limit(tmp_path):
+    path, archive = tmp_path / "db", tmp_path / "archive"
+    subprocess.run([os.environ["FIRN_WRITE_ARCHIVE"], path, archive], check=True, stdout=subprocess.DEVNULL)
+    run("put", "a", "1", "--data", path, "--archive", archive)
+    said = run("compact", "--data", path).stderr
+    assert "does not get these changes" in said and "local limit" not in said

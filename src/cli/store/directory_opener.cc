@@ -82,8 +82,9 @@ Result<void> CheckIsArchiveOf(const LocalRecord& record, const std::shared_ptr<O
 }
 
 // Without a recorded limit, cold tables stay cold and local ones stay local.
+constexpr std::uint64_t kNeverReached = std::uint64_t{1} << 60;
+
 std::uint64_t LimitFor(const LocalRecord& record) {
-  constexpr std::uint64_t kNeverReached = std::uint64_t{1} << 60;
   return record.local_bytes_max > 0 ? record.local_bytes_max : kNeverReached;
 }
 
@@ -190,7 +191,7 @@ void DirectoryOpener::Warn(const std::string& text) const {
 // The directory may be a copy or a past moment, which must not take the archive over unasked.
 void DirectoryOpener::WarnIfArchived(const std::string& directory) const {
   if (const auto record = ReadLocalRecord(*PosixFileSystem(), directory); record && *record) {
-    const std::uint64_t limit = (*record)->local_bytes_max;
+    const std::uint64_t limit = ReadLocalLimit(directory);
     const std::string text =
         "the archive " + (*record)->url + " does not get these changes until a program opens " +
         directory + " with it" +
@@ -342,7 +343,7 @@ Result<std::chrono::seconds> ReadChangeRetention(const std::string& directory) {
 
 std::uint64_t ReadLocalLimit(const std::string& directory) {
   const auto record = ReadLocalRecord(*PosixFileSystem(), directory).value_or(std::nullopt);
-  return record ? record->local_bytes_max : 0;
+  return record && record->local_bytes_max != kNeverReached ? record->local_bytes_max : 0;
 }
 
 Result<std::string> ReadArchiveUrl(const std::string& directory) {
