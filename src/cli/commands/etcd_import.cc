@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "cli/commands/commands.h"
-#include "cli/commands/hash_check_flag.h"
+#include "cli/commands/restore_sources.h"
 #include "cli/common/command_line.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/progress_ticker.h"
@@ -140,20 +140,19 @@ snapshot, or raise the nodes' setting etcd-request-max.)");
       "Skip this many revisions and mark the history as compacted; use it if "
       "clients have seen writes after the snapshot",
       0, InRange(std::uint64_t{0}, kRevisionBumpMax).Unlisted());
-  const HashCheckFlag hash_check(command);
-  RunLoggedIn(command, std::chrono::minutes(10),
-              [&, hash_check](EtcdConnection& connection) -> Result<int> {
-                FIRN_TRY(RejectCluster(path));
-                FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(path));
-                FIRN_TRY(hash_check.Check(path, snapshot.has_checksum));
-                FIRN_TRY_ASSIGN(const auto imported, WithProgress("importing", [&] {
-                                  return ImportIntoCluster(connection, snapshot, revision_bump);
-                                }));
-                std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),
-                            static_cast<unsigned long long>(imported.changes),
-                            static_cast<unsigned long long>(imported.revision));
-                return kOk;
-              });
+  const bool& skips_hash_check = command.Flag("--skip-hash-check", kSkipHashCheckHelp);
+  RunLoggedIn(command, std::chrono::minutes(10), [&](EtcdConnection& connection) -> Result<int> {
+    FIRN_TRY(RejectCluster(path));
+    FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(path));
+    FIRN_TRY(RequireChecksum(path, snapshot.has_checksum, skips_hash_check));
+    FIRN_TRY_ASSIGN(const auto imported, WithProgress("importing", [&] {
+                      return ImportIntoCluster(connection, snapshot, revision_bump);
+                    }));
+    std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),
+                static_cast<unsigned long long>(imported.changes),
+                static_cast<unsigned long long>(imported.revision));
+    return kOk;
+  });
 }
 
 }  // namespace firn::cli

@@ -64,8 +64,8 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const StrictFlag strict(command);
   const ArchiveRestoreFlags archive(command, strict, progress);
   const KeyFlag key_flag(command);
-  const HashCheckFlag hash_check(command);
-  command.Run([&, archive, key_flag, strict, hash_check]() -> Result<int> {
+  const bool& skips_hash_check = command.Flag("--skip-hash-check", kSkipHashCheckHelp);
+  command.Run([&, archive, key_flag, strict]() -> Result<int> {
     if (!check && directory.empty()) {
       std::fputs("firn restore: specify --data DIR, or --check to verify the backup\n", stderr);
       return kUsage;
@@ -83,7 +83,7 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
                       .shows_progress = progress,
                       .signals = signals,
                       .strict = strict,
-                      .hash_check = hash_check,
+                      .skips_hash_check = skips_hash_check,
                       .key = key}));
     return kOk;
   });

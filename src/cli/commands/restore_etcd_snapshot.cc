@@ -47,9 +47,20 @@ Result<cluster::ImportSummary> CreateStoreFrom(const cluster::BoltFile& snapshot
 
 }  // namespace
 
+Result<void> RequireChecksum(const std::string& path, bool has_checksum, bool skips_hash_check) {
+  if (has_checksum || skips_hash_check) {
+    return {};
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               path +
+                   " has no checksum, so it is truncated, or is a copy of etcd's database, which "
+                   "lacks the writes that are only in etcd's WAL: take a snapshot, or add "
+                   "--skip-hash-check"};
+}
+
 Result<void> RestoreEtcdSnapshot(const RestoreRequest& request) {
   FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(request.source));
-  FIRN_TRY(request.hash_check.Check(request.source, snapshot.has_checksum));
+  FIRN_TRY(RequireChecksum(request.source, snapshot.has_checksum, request.skips_hash_check));
   if (request.directory.empty()) {
     return CheckEtcdSnapshot(request, snapshot);
   }

@@ -7,7 +7,6 @@
 #include <string>
 
 #include "archive/encryption/key.h"
-#include "cli/commands/hash_check_flag.h"
 #include "cli/common/strict_flag.h"
 #include "firn/result.h"
 #include "server/stop_signals.h"
@@ -20,12 +19,16 @@ struct RestoreRequest {
   bool shows_progress = false;
   const server::StopSignals& signals;  // A signal aborts the restore with kClosed.
   const StrictFlag& strict;
-  const HashCheckFlag& hash_check;
+  bool skips_hash_check = false;
   encryption::OptionalKey key{};
 };
 
 // From a file, the library's backup or checkpoint, a URL or, for "-", from standard input.
 Result<void> RestoreBackup(const RestoreRequest& request);
 Result<void> RestoreEtcdSnapshot(const RestoreRequest& request);
+
+// Also for `firn etcd import`. The flag has the name that etcdutl gives it.
+inline constexpr const char* kSkipHashCheckHelp = "Take a file of etcd that has no checksum";
+Result<void> RequireChecksum(const std::string& path, bool has_checksum, bool skips_hash_check);
 
 }  // namespace firn::cli

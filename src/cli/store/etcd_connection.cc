@@ -306,14 +306,7 @@ Reply<bool> EtcdConnection::HasArchiveKey() {
 Reply<std::optional<bool>> EtcdConnection::HasFirnKeys() {
   client::CallSpec spec = SpecFor({.path = kEtcdStatus}, etcdserverpb::StatusRequest());
   spec.options.metadata.emplace_back(kOwnKeysTrailer, "true");
-  // The value of the trailer replaces the response, which is not needed.
-  spec.send = [send = spec.send](client::OutgoingRequest outgoing,
-                                 std::function<void(client::Attempt)> answered) {
-    send(std::move(outgoing), [answered = std::move(answered)](client::Attempt attempt) {
-      attempt.response = client::TrailerOf(attempt.trailers, kOwnKeysTrailer);
-      answered(std::move(attempt));
-    });
-  };
+  spec.send = ReturningTrailer(kOwnKeysTrailer, spec.send);
   FIRN_TRY_ASSIGN(const auto answer, retry_loop_.Await(std::move(spec)));
   return answer.response.empty() ? std::nullopt : std::optional(answer.response != "false");
 }

@@ -29,6 +29,16 @@ bool DirectoryHasArchiveKey(const std::string& directory) {
           NeedsPlaintextWarning(files, ResolvePath(directory).parent_path().string()));
 }
 
+SendFunction ReturningTrailer(const char* name, SendFunction send) {
+  return [name, send = std::move(send)](client::OutgoingRequest outgoing,
+                                        std::function<void(client::Attempt)> done) {
+    send(std::move(outgoing), [name, done = std::move(done)](client::Attempt attempt) {
+      attempt.response = client::TrailerOf(attempt.trailers, name);
+      done(std::move(attempt));
+    });
+  };
+}
+
 client::Reply<bool> NodeHasArchiveKey(const ClientContext& context) {
   client::RetryLoop calls(context.client_options,
                           client::MakeHttp2Dependencies(context.client_options));
@@ -37,19 +47,15 @@ client::Reply<bool> NodeHasArchiveKey(const ClientContext& context) {
 
 client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
                                       client::CallOptions options) {
-  // The value of the trailer replaces the response, which is not needed.
   const auto send = [&calls](client::OutgoingRequest outgoing,
                              std::function<void(client::Attempt)> done) {
-    calls.transport().Send(std::move(outgoing), [done = std::move(done)](client::Attempt attempt) {
-      attempt.response = client::TrailerOf(attempt.trailers, kArchiveKeyTrailer);
-      done(std::move(attempt));
-    });
+    calls.transport().Send(std::move(outgoing), std::move(done));
   };
   const auto answer =
       calls.Await({.method = {.path = status_path},
                    .encode = [](const client::RequestTag&) { return std::string(); },
                    .options = std::move(options),
-                   .send = send});
+                   .send = ReturningTrailer(kArchiveKeyTrailer, send)});
   // Firn tells every user its status, so a server that denies it is etcd, which has no key.
   if (!answer && answer.error().cause != rpc::Cause::kPermissionDenied) {
     return answer.error();

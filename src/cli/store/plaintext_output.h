@@ -17,6 +17,10 @@ namespace firn::cli {
 // `directory` is an embedded database, or the store of a node.
 bool DirectoryHasArchiveKey(const std::string& directory);
 
+// Wraps `send`, so that the value of a trailer replaces the response.
+using SendFunction = decltype(client::CallSpec::send);
+SendFunction ReturningTrailer(const char* name, SendFunction send);
+
 // These ask a node for its status. They return false if it is too old to tell.
 client::Reply<bool> NodeHasArchiveKey(const ClientContext& context);
 client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
