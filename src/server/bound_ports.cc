@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/bound_ports.h"
 
+#include <algorithm>
+#include <array>
 #include <string_view>
 #include <utility>
 
@@ -136,6 +138,22 @@ std::string EtcdUrlsOf(const Config& config, const cluster::ServerAddresses& bou
   return CompleteAddresses(
       config.etcd_advertise.empty() ? config.etcd_listen : config.etcd_advertise, bound.etcd,
       config.tls.is_on() ? "https://" : "http://");
+}
+
+std::vector<std::string> LoopbackEtcdUrlsOf(const Config& config,
+                                            const cluster::ServerAddresses& bound) {
+  if (bound.etcd.empty() || config.etcd_advertise.empty() || !config.tls.is_on() ||
+      config.insecure || config.acts_as_etcd) {
+    return {};
+  }
+  std::vector<std::string> urls =
+      ListItems(CompleteAddresses(config.etcd_listen, bound.etcd, "https://"));
+  std::erase_if(urls, [](const std::string& url) {
+    return std::ranges::none_of(
+        std::array{"/0.0.0.0:", "/[::]:", "/127.", "/[::1]:", "/localhost:"},
+        [&url](const char* host) { return url.contains(host); });
+  });
+  return urls;
 }
 
 }  // namespace firn::server

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "cluster/server_addresses.h"
 #include "firn/result.h"
@@ -37,5 +38,8 @@ Result<BoundPorts> BindPorts(const Config& config, const net::DescriptorBudget& 
 Limits FitConnections(Limits limits, const net::DescriptorBudget& descriptors);
 // The comma-separated URLs that etcd clients are given.
 std::string EtcdUrlsOf(const Config& config, const cluster::ServerAddresses& bound);
+// Those on which the node listens for loopback, if the advertised ones may refuse an owner.
+std::vector<std::string> LoopbackEtcdUrlsOf(const Config& config,
+                                            const cluster::ServerAddresses& bound);
 
 }  // namespace firn::server

@@ -41,11 +41,12 @@ class KeylessFolder final : public ObjectStore {
 
   Result<void> Put(std::string_view name, const ObjectContent& content,
                    Overwrite overwrite) override {
+    // Another member may pass the mark on at any time.
+    FIRN_TRY_ASSIGN(const bool had_key, HasEncryptionMark(*PosixFileSystem(), directory_));
+    if (had_key) {
+      return PlaintextRefusal(directory_);
+    }
     if (!may_put_) {
-      FIRN_TRY_ASSIGN(const bool had_key, HasEncryptionMark(*PosixFileSystem(), directory_));
-      if (had_key) {
-        return PlaintextRefusal(directory_);
-      }
       FIRN_TRY_ASSIGN(const std::string encrypted, FindEncrypted());
       if (!encrypted.empty()) {
         return Error{ErrorCode::kInvalidArgument, encrypted + ": " + std::string(kKeyIsNeeded)};

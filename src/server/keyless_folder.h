@@ -13,7 +13,7 @@ namespace firn::server {
 
 // Returns `folder`, whose puts fail with kInvalidArgument if the node in `directory` has had a key,
 // if it is encrypted, or if it is empty and another member's folder in `shared` is encrypted. It
-// checks until one put is allowed.
+// checks the folders until one put is allowed.
 std::shared_ptr<ObjectStore> GuardKeylessFolder(std::shared_ptr<ObjectStore> folder,
                                                 std::shared_ptr<ObjectStore> shared,
                                                 const std::string& directory);

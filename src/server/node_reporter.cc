@@ -16,6 +16,7 @@
 #include "server/page_addresses.h"
 #include "server/process_limits.h"
 #include "server/status/health_diagnosis.h"
+#include "server/status/key_viewer.h"
 #include "server/status/keys_page.h"
 #include "server/status/process_usage.h"
 
@@ -77,6 +78,13 @@ Result<void> NodeReporter::StartPages(std::unique_ptr<net::ClientListener> liste
   // Probes and anonymous browsers have no certificate.
   const bool asks_for_certificate =
       config_.client_certificates != net::ClientCertificates::kIgnored;
+  const auto is_stranger = [this,
+                            port = PortProtectionOf(config_)](const rpc::HttpRequest& request) {
+    const auto identify = std::bind_front(&NodeReporter::IdentifyViewer, this);
+    return !availability_.startup_status().empty() ||
+           (!runtime().replica.is_auth_enabled() &&
+            !IdentifyKeyViewer(request, identify, port).obstacle.empty());
+  };
   FIRN_TRY_ASSIGN(
       pages_,
       NodePages::Start(
@@ -86,6 +94,7 @@ Result<void> NodeReporter::StartPages(std::unique_ptr<net::ClientListener> liste
            .report = [this] { return Report(); },
            .cluster = [this] { return observer_.Report(); },
            .keyspace_metrics = std::bind_front(&KeyspaceMetrics::Render, &keyspace_metrics_),
+           .is_stranger = is_stranger,
            .keys = KeysPageHandler(),
            .tls = net::HasTlsEndpoint(config_.http_listen) ? tls : net::TlsCredentials(),
            .client_certificates = asks_for_certificate ? net::ClientCertificates::kOptional

@@ -437,6 +437,7 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                 .tokens = {.clock = clock_,
                                            .jwt = jwt,
                                            .ttl = config_.etcd_token_ttl,
+                                           .refuses_endless_tokens = config_.refuses_endless_tokens,
                                            .acts_as_etcd = config_.acts_as_etcd,
                                            .has_peer_ca = has_peer_ca},
                                 .serves_etcd = cluster_.serves_etcd,
@@ -463,6 +464,7 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> liste
       .peer_address = advertised_.peer,
       .started = reporter_->started(),
       .etcd_urls = ListItems(addresses_.etcd.empty() ? "" : EtcdUrlsOf(config_, addresses_)),
+      .loopback_etcd_urls = LoopbackEtcdUrlsOf(config_, addresses_),
       .archive = archive_,
       .problems = reporter_->ProblemSource()};
   firn_services_ = std::make_unique<FirnServices>(*runtime_, membership_->runner(), facts);

@@ -125,6 +125,17 @@ def test_another_user_gets_no_errors_of_the_archive(start_node, address_as, tmp_
     until(lambda: archive.name in problems(own), "the archive fails", node)
     assert "see the node" in problems(other) and archive.name not in problems(other)
 
+    def page(user, member, path):
+        return Caller().http(address_as(user, member.addresses["http"]), "GET", path).said.decode()
+
+    second = start_node(join=node.addresses["client"])
+    until(lambda: archive.name in page(0, second, "/api/v1/cluster"), "the other's summary", second)
+    shown = "/api/v1/status", "/api/v1/cluster", "/page/figures.json"
+    for path in shown:
+        assert archive.name in page(0, node, path), path
+    for path in *shown, "/metrics", "/livez", "/readyz", "/api/v1/keys":
+        assert archive.name not in page(NOBODY, node, path) + page(NOBODY, second, path), path
+
 
 def test_the_user_of_the_node_its_group_and_root_get_in(start_server, address_as, tmp_path):
     groups = tmp_path / "group"
@@ -195,6 +206,16 @@ def test_an_exposed_cluster_forms_and_serves_once_its_machine_has_created_users(
     late.start()
     assert command(late, exposed, "get", "--stale", "a").returncode != 0
     assert command(late, exposed, "get", "--token", token, "a").stdout.strip() == "1"
+
+
+def test_an_owner_on_loopback_stays_there_for_etcds_api(start_node, exposed):
+    node = start_node(**{**exposed, "listen": "0.0.0.0:7101", "advertise": f"{OUTSIDE}:7101",
+                         "etcd_listen": "0.0.0.0:2379", "etcd_advertise": f"https://{OUTSIDE}:2379"})
+    flags = "--endpoints", "127.0.0.1:7101", "--tls-ca", exposed["tls_ca"], "--timeout", SECONDS_MAX
+    run("put", "a", "own", *flags)
+    assert "own" in run("dump", *flags).stdout, node.log()
+    run("put", "--etcd", "a", "etcds", *flags)
+    assert "etcds" in run("dump", "--etcd", *flags).stdout
 
 
 def start_as_upgraded(node, settings):

@@ -114,6 +114,35 @@ def test_a_copy_needs_a_key_until_its_mark_is_deleted(node, keys, tmp_path, sour
         copy.start().await_archived()
 
 
+def test_members_pass_the_mark_on_until_each_has_deleted_it(node, keys, tmp_path):
+    def needs_key(member):
+        backup = try_run("backup", "-", "--endpoints", member.addresses["client"], text=False)
+        assert (b"needs a key too" in backup.stderr) == (not backup.stdout), backup.stderr
+        return backup.returncode != 0
+
+    def join(member, other):
+        member.start(join=other.addresses["client"])
+        until(lambda: other.firn("members").stdout.count("voter") == 2, "two voters", other, member)
+
+    node.firn("backup", tmp_path / "backup", KEY, keys[0])
+    node.stop()
+    with (Member(tmp_path / "first") as first, Member(tmp_path / "second") as second,
+          Member(tmp_path / "third") as third, Member(tmp_path / "fourth") as fourth):
+        run("restore", tmp_path / "backup", "--data", first.data, KEY, keys[0])
+        first.start()
+        for former, heir in (first, second), (second, third):
+            join(heir, former)
+            until((heir.data / "ARCHIVE-ENCRYPTED").exists, "the mark", former, heir)
+            heir.firn("remove-member", former.addresses["node"], "--timeout", SECONDS_MAX)
+            former.kill()
+            assert needs_key(heir) and PLAINTEXT in heir.firn("dump").stderr
+        third.stop()
+        (third.data / "ARCHIVE-ENCRYPTED").unlink()
+        assert not needs_key(third.start())
+        join(fourth, third)
+        assert not needs_key(fourth)
+
+
 def test_a_restart_replaces_an_archive_whose_key_objects_are_lost(node, keys, tmp_path):
     node.stop()
     shutil.rmtree(next(tmp_path.glob("archive/*/FIRN-KEYS")))

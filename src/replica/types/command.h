@@ -170,6 +170,7 @@ inline constexpr std::uint64_t kLevelOfCommitLists = 9;
 inline constexpr std::uint64_t kLevelOfWideCommits = 9;
 inline constexpr std::uint64_t kLevelOfLoans = 9;
 inline constexpr std::uint64_t kLevelOfTokenUses = 10;
+inline constexpr std::uint64_t kLevelOfKeyMarks = 10;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

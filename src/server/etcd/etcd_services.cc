@@ -63,7 +63,7 @@ EtcdServices::EtcdServices(ApiRuntime& runtime, const Setup& setup)
                    .level = runtime.level,
                    .streams = runtime.streams,
                    .registry = runtime.snapshots,
-                   .key_trailers = runtime.key_trailers},
+                   .key_mark = runtime.key_mark},
       auth_{.node = node_,
             .replica = runtime.replica,
             .workers = runtime.workers,

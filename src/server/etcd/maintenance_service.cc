@@ -139,7 +139,7 @@ void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
     for (const etcd::Alarm& alarm : service.node.ActiveAlarms()) {
       response.add_errors("memberID:" + std::to_string(alarm.member) + " alarm:" + alarm.name());
     }
-    rpc::MetadataList trailers = service.key_trailers;
+    rpc::MetadataList trailers = service.key_mark.StatusTrailers();
     if (service.limits.etcd_quota_bytes != 0) {
       trailers.emplace_back(kQuotaUsedTrailer, std::to_string(service.node.quota().Used()));
     }

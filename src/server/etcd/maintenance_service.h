@@ -11,6 +11,7 @@
 #include "server/config/limits.h"
 #include "server/etcd/etcd_node.h"
 #include "server/member/cluster_level.h"
+#include "server/member/shared_key_mark.h"
 #include "server/member/snapshot_registry.h"
 #include "server/member/status_watch.h"
 #include "server/service/method.h"
@@ -32,7 +33,7 @@ struct EtcdMaintenanceService {
   ClusterLevel& level;
   StreamWatch& streams;
   SnapshotRegistry& registry;
-  const rpc::MetadataList& key_trailers;
+  const SharedKeyMark& key_mark;
   // The one whose plan is outside the request budget. Owned by the copying thread.
   std::weak_ptr<const SnapshotExport> uncounted_export{};
 };

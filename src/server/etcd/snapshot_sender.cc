@@ -102,7 +102,8 @@ Result<void> SnapshotSender::BeginExport() {
                                   .end = Canceller(end_stream)});
   estimated_bytes_ = StoreSizeOf(*service_.replica.engine()).in_use;
   EVP_DigestInit_ex(sum_.get(), EVP_sha256(), nullptr);
-  if (!service_.key_trailers.empty()) {  // etcdctl cannot show a warning, so the node logs it.
+  // etcdctl cannot show a warning, so the node logs it.
+  if (!service_.key_mark.Trailers().empty()) {
     net::Log(net::LogLevel::kWarning, "archive",
              {{"what", PlaintextWarning("an etcd snapshot", kPlaintextFileAdvice)}});
   }

@@ -339,6 +339,12 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
 void AnswerGetStatus(ClusterService& service, CallContext& call,
                      const v1::GetStatusRequest& request, v1::GetStatusResponse& response) {
   service.workers.Submit([&service, &call, &request, &response] {
+    if (const Credentials& caller = call.GetCredentials();
+        !service.access.is_on() && caller.is_trusted && caller.certificate_name.empty()) {
+      for (const std::string& url : service.facts.loopback_etcd_urls) {
+        response.add_etcd_urls(url);
+      }
+    }
     DescribeNode(service, response);
     if (service.facts.archive) {
       DescribeArchive(service, AudienceOf(service.access, call.GetCredentials()), response);
@@ -347,7 +353,7 @@ void AnswerGetStatus(ClusterService& service, CallContext& call,
       DescribeProblems(service.facts.problems(AudienceOf(service.access, call.GetCredentials())),
                        *response.mutable_problem_list());
     }
-    call.End({.trailers = service.key_trailers});
+    call.End({.trailers = service.key_mark.StatusTrailers()});
   });
 }
 

@@ -19,6 +19,7 @@
 #include "server/config/limits.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
+#include "server/member/shared_key_mark.h"
 #include "server/member/status_watch.h"
 #include "server/service/method.h"
 #include "server/status/problem.h"
@@ -43,6 +44,8 @@ struct NodeFacts {
   std::string peer_address{};           // As advertised.
   std::chrono::nanoseconds started{0};  // As read from the node's clock.
   std::vector<std::string> etcd_urls{};
+  // For an owner who has no credentials, and so gets in only over loopback.
+  std::vector<std::string> loopback_etcd_urls{};
   std::shared_ptr<const MemberArchive> archive{};  // May be null.
   std::function<std::vector<HealthProblem>(Audience)> problems{};
 };
@@ -63,7 +66,7 @@ struct ClusterService {
   const Clock& clock;
   const AccessControl& access;
   const NodeFacts facts;
-  const rpc::MetadataList& key_trailers;
+  const SharedKeyMark& key_mark;
 };
 
 }  // namespace firn::server

@@ -107,7 +107,7 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .backups = backups_,
                .timings = runtime.measured.timings,
                .past = runtime.measured.latency_window,
-               .key_trailers = runtime.key_trailers,
+               .key_mark = runtime.key_mark,
                .registry = runtime.snapshots,
                .relay = runtime.relay},
       cluster_{.replica = runtime.replica,
@@ -121,7 +121,7 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .clock = runtime.clock,
                .access = runtime.access,
                .facts = facts,
-               .key_trailers = runtime.key_trailers},
+               .key_mark = runtime.key_mark},
       table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {
   table_.Add(Methods(), kv_, storage_, cluster_, database_);
   database_.read_method = &table_.At(kReadPath);

@@ -101,7 +101,7 @@ class BackupSender final
       return Refuse(RpcErrorOf(part.error()));
     }
     if (part->empty()) {
-      return outbox_->End({.trailers = service_.key_trailers});
+      return outbox_->End({.trailers = service_.key_mark.Trailers()});
     }
     v1::BackupResponse response;
     response.set_part(*std::move(part));

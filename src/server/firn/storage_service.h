@@ -10,6 +10,7 @@
 #include "replica/replica.h"
 #include "server/config/limits.h"
 #include "server/member/availability.h"
+#include "server/member/shared_key_mark.h"
 #include "server/member/snapshot_registry.h"
 #include "server/service/method.h"
 #include "server/service/stream_watch.h"
@@ -34,7 +35,7 @@ struct StorageService {
   StreamWatch& backups;
   const NodeTimings& timings;
   const LatencyWindow& past;
-  const rpc::MetadataList& key_trailers;
+  const SharedKeyMark& key_mark;
   SnapshotRegistry& registry;
   RelayPort& relay;
 };

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/service/api_runtime.h"
 
-#include "base/archive_key_trailer.h"
-#include "db/directory/plaintext_warning.h"
 #include "db/engine.h"
-#include "env/posix_file_system.h"
 
 namespace firn::server {
 
@@ -34,6 +31,11 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
       status_watch(replica, clock),
       keys(cluster::NodeKeys::ClusterOf(replica, scheduler), directory, clock),
       proofs(keys, replica.identity(), options.peer_tls, clock),
+      key_mark({.replica = replica,
+                .scheduler = scheduler,
+                .timeout = std::chrono::seconds(3),
+                .is_stopping = [this] { return availability.is_stopping(); }},
+               workers, directory, options.has_archive),
       level({.replica = replica,
              .scheduler = scheduler,
              .clock = clock,
@@ -42,17 +44,13 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
              .connections = [this] { return IncomingConnectionsOf(peers); },
              .is_stopping = [this] { return availability.is_stopping(); },
              .serves_etcd = options.serves_etcd,
-             .has_archive = options.has_archive}),
+             .has_archive = options.has_archive || key_mark.is_set()}),
       idle_tokens({.replica = replica,
                    .scheduler = scheduler,
                    .timeout = std::chrono::seconds(3),
                    .is_stopping = [this] { return availability.is_stopping(); }},
                   workers, options.tokens.ttl),
-      access(replica, keys, level, idle_tokens, options.tokens) {
-  if (NeedsPlaintextWarning(*PosixFileSystem(), directory)) {
-    key_trailers.emplace_back(kArchiveKeyTrailer, "true");
-  }
-}
+      access(replica, keys, level, idle_tokens, options.tokens) {}
 
 ApiRuntime::~ApiRuntime() { DrainLanes(); }
 

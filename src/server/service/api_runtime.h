@@ -22,6 +22,7 @@
 #include "server/config/limits.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
+#include "server/member/shared_key_mark.h"
 #include "server/member/snapshot_registry.h"
 #include "server/member/status_watch.h"
 #include "server/service/node_measurements.h"
@@ -73,11 +74,10 @@ struct ApiRuntime : ServedNode {
   StatusWatch status_watch;
   cluster::NodeKeys keys;
   cluster::NodeProofs proofs;
+  SharedKeyMark key_mark;
   ClusterLevel level;
   IdleTokens idle_tokens;
   AccessControl access;
-  // Holds kArchiveKeyTrailer if the node's data has an archive key, and is empty otherwise.
-  rpc::MetadataList key_trailers;
 };
 
 }  // namespace firn::server

@@ -38,14 +38,46 @@ rpc::HttpResponse FilePage(std::string_view name) {
 
 }  // namespace
 
-const std::string& NodePages::LiveFigures() {
-  if (setup_.clock.Now() >= live_expires_at_) {
-    const ClusterReport report = setup_.cluster();
-    live_figures_ = "{\"status\":" + RenderStatus(report.node, true) +
-                    ",\"cluster\":" + RenderCluster(report) + "}\n";
-    live_expires_at_ = setup_.clock.Now() + kLiveLifetime;
+NodeReport NodePages::NodeReportFor(bool is_stranger) const {
+  NodeReport report = setup_.report();
+  report.ConcealFrom(is_stranger ? Audience::kAnonymous : Audience::kAdministrator);
+  return report;
+}
+
+ClusterReport NodePages::ClusterReportFor(bool is_stranger) const {
+  ClusterReport report = setup_.cluster();
+  if (is_stranger) {
+    report.node.ConcealFrom(Audience::kAnonymous);
+    for (auto& [id, member] : report.others) {
+      if (member.summary.archive) {
+        member.summary.archive->url.clear();
+      }
+      for (ShownProblem& problem : member.summary.problems) {  // Their kinds are unknown.
+        problem.reason = "it reports a problem";
+        problem.next_step = "see that member's page, or run `firn status`";
+      }
+    }
   }
-  return live_figures_;
+  // An event may be older than the users.
+  if (report.node.archive && report.node.archive->url.empty()) {
+    for (NodeEvent& event : report.events) {
+      if (event.kind == "archive") {
+        event.text = event.text.substr(0, event.text.find(": "));
+      }
+    }
+  }
+  return report;
+}
+
+const std::string& NodePages::LiveFigures(bool is_stranger) {
+  Figures& live = is_stranger ? live_for_strangers_ : live_;
+  if (setup_.clock.Now() >= live.expires_at) {
+    const ClusterReport report = ClusterReportFor(is_stranger);
+    live.json = "{\"status\":" + RenderStatus(report.node, true) +
+                ",\"cluster\":" + RenderCluster(report) + "}\n";
+    live.expires_at = setup_.clock.Now() + kLiveLifetime;
+  }
+  return live.json;
 }
 
 rpc::HttpResponse NodePages::Render(const rpc::HttpRequest& request) {
@@ -54,28 +86,30 @@ rpc::HttpResponse NodePages::Render(const rpc::HttpRequest& request) {
                ? rpc::HttpResponse{.type = kText, .body = kIndex}
                : FilePage("live.html");
   }
+  const bool is_stranger = setup_.is_stranger && setup_.is_stranger(request);
   if (request.path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8",
-            .body = RenderMetrics(setup_.report()) +
+            .body = RenderMetrics(NodeReportFor(is_stranger)) +
                     (setup_.keyspace_metrics ? setup_.keyspace_metrics(request) : "")};
   }
   if (request.path == "/api/v1/status") {
-    return {.body = RenderStatus(setup_.report(), request.query == "charts=true")};
+    return {.body = RenderStatus(NodeReportFor(is_stranger), request.query == "charts=true")};
   }
   if (request.path == "/api/v1/cluster") {
-    return {.body = RenderCluster(setup_.cluster())};
+    return {.body = RenderCluster(ClusterReportFor(is_stranger))};
   }
   if (request.path == "/livez") {
-    const NodeReport now = setup_.report();
+    const NodeReport now = NodeReportFor(is_stranger);
     return HealthPage(now.replica.failure ? WhyNotReady(now) : "");
   }
   if (request.path == "/readyz") {
-    return HealthPage(WhyNotReady(setup_.report()));
+    return HealthPage(WhyNotReady(NodeReportFor(is_stranger)));
   }
   constexpr std::string_view kFolder = "/page/";  // What only the live page uses.
   const std::string name =
       request.path.starts_with(kFolder) ? request.path.substr(kFolder.size()) : "";
-  return name == "figures.json" ? rpc::HttpResponse{.body = LiveFigures()} : FilePage(name);
+  return name == "figures.json" ? rpc::HttpResponse{.body = LiveFigures(is_stranger)}
+                                : FilePage(name);
 }
 
 void NodePages::Handle(const rpc::HttpRequest& request,

@@ -39,6 +39,8 @@ class NodePages {
     std::function<ClusterReport()> cluster;
     // More metrics, which depend on who asks. Optional.
     std::function<std::string(const rpc::HttpRequest&)> keyspace_metrics{};
+    // Whether a node without users keeps its keys from this visitor. Optional.
+    std::function<bool(const rpc::HttpRequest&)> is_stranger{};
     // This is called on another, so that its reads delay no probe.
     std::function<rpc::HttpResponse(const rpc::HttpRequest&)> keys;
     net::TlsCredentials tls{};
@@ -60,11 +62,17 @@ class NodePages {
 
   void Handle(const rpc::HttpRequest& request, const std::shared_ptr<rpc::ResponseWriter>& writer);
   rpc::HttpResponse Render(const rpc::HttpRequest& request);
-  const std::string& LiveFigures();
+  NodeReport NodeReportFor(bool is_stranger) const;
+  ClusterReport ClusterReportFor(bool is_stranger) const;
+  const std::string& LiveFigures(bool is_stranger);
 
   const Setup setup_;
-  std::string live_figures_;  // Only the renderer uses these two.
-  std::chrono::nanoseconds live_expires_at_{0};
+  struct Figures {
+    std::string json;
+    std::chrono::nanoseconds expires_at{0};
+  };
+  Figures live_;  // Only the renderer uses these two.
+  Figures live_for_strangers_;
   std::unique_ptr<net::EventLoop> loop_;
   // A report takes engine locks, so it stays off the loop.
   OwnedLane renderer_{setup_.scheduler, {.name = "firn-render"}};
