@@ -27,9 +27,18 @@ function checkString (data, isValid = isWellFormed, fault = LONE_SURROGATE) {
   throw invalidArgument(`The key or value ${quote(data)} ${fault}`)
 }
 
+// String() turns a plain object, an ArrayBuffer or a promise into a name such as '[object Object]'.
+function checkContent (data) {
+  if (typeof data !== 'object' || data === null || ArrayBuffer.isView(data) || !/\[object \w+]/.test(data)) return data
+  throw invalidArgument(`The key or value ${quote(data)} would be stored as '${data}': use the encoding 'json', or pass a string or a Uint8Array`)
+}
+
 const copyOf = view => Buffer.from(new Uint8Array(view.buffer, view.byteOffset, view.byteLength))
+const bytesOrString = data => ArrayBuffer.isView(data) ? copyOf(data) : String(data)
 const isHex = text => text.length % 2 === 0 && !/[^\da-f]/i.test(text)
-const isBase64 = text => !/[^\w\s+/=-]|=[^\s=]/.test(text)
+// Decoding stops at the first padding, and drops the bits of a truncated last group.
+const isBase64 = text => Buffer.from(text, 'base64').toString('base64url') ===
+  text.replace(/\s/g, '').replace(/={1,2}$/, '').replaceAll('+', '-').replaceAll('/', '_')
 
 const keysOfValues = new WeakMap()
 
@@ -51,12 +60,12 @@ function checkRead (data) {
 function exactMethods ({ name, format, encode, decode }) {
   if (format === 'utf8') {
     return name === 'utf8'
-      ? { encode: data => ArrayBuffer.isView(data) ? textOrBytes(copyOf(data)) : checkString(encode(data)) }
+      ? { encode: data => ArrayBuffer.isView(data) ? textOrBytes(copyOf(data)) : checkString(encode(checkContent(data))) }
       : { encode: data => checkString(encode(data)), decode: data => decode(checkRead(data)) }
   }
-  if (name === 'buffer' || name === 'view+buffer') return { encode: data => encode(checkString(data)) }
-  if (name === 'hex') return { encode: data => encode(checkString(data, isHex, 'is not hex')) }
-  if (name === 'base64') return { encode: data => encode(checkString(data, isBase64, 'is not base64')) }
+  if (name === 'buffer' || name === 'view+buffer') return { encode: data => encode(checkString(checkContent(data))) }
+  if (name === 'hex') return { encode: data => encode(checkString(bytesOrString(data), isHex, 'is not hex')) }
+  if (name === 'base64') return { encode: data => encode(checkString(bytesOrString(data), isBase64, 'is not base64')) }
 }
 
 const exactEncodings = new WeakMap()

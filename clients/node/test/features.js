@@ -86,7 +86,8 @@ function testFeatures (open) {
     const half = 'a\ud83d'
     for (const level of [db, db.sublevel('s'), await db.keyspace('k')]) {
       const inputs = [[half], [half, 'buffer'], [half, 'view'], ['zz', 'hex'], ['abc', 'hex'],
-        ['a*', 'base64'], [1, { format: 'utf8', encode: () => half, decode: Number }]]
+        [{ a: 1 }], [[{ a: 1 }]], [new ArrayBuffer(1), 'buffer'], [{ a: 1 }, 'view'], [{ a: 1 }, 'hex'],
+        ...['a*', 'QUJDR', 'QR', 'QQ==\nQg=='].map(text => [text, 'base64']), [1, { format: 'utf8', encode: () => half, decode: Number }]]
       for (const [bad, encoding] of inputs) {
         const [asKey, asValue] = encoding ? [{ keyEncoding: encoding }, { valueEncoding: encoding }] : []
         const calls = [
@@ -114,6 +115,12 @@ function testFeatures (open) {
     t.same(await contents(db), texts)
     t.same(await db.keys({ gt: 'a\xff', lt: 'a\uffff' }).all(), ['a\ufffd'])
     await db.put('mark', new Uint8Array(Buffer.from('\ufeffa')))
+    for (const text of ['+/8=', '-_8', '+/\r\n8=\n']) {
+      await db.put('base64', text, { valueEncoding: 'base64' })
+      t.is(await db.get('base64', { valueEncoding: 'hex' }), 'fbff')
+    }
+    await db.put('hex', new Uint8Array([0xfb, 0xff]), { valueEncoding: 'hex' })
+    t.is(await db.get('hex', { valueEncoding: 'hex' }), 'fbff')
     await db.put('json', half, { valueEncoding: 'json' })
     t.same([await db.get('mark'), await db.get('json', { valueEncoding: 'json' })], ['\ufeffa', half])
   })
