@@ -222,7 +222,7 @@ TEST(ColdRowGate, OnlyARepeatedRequestReadsItsResult) {
     ASSERT_TRUE(known && !*known) << sequence;
     sessions.Remember({1, sequence}, {}, {}, rows);
     sessions.GroupWritten();
-    EXPECT_FALSE(sessions.Check({1, sequence})) << sequence;
+    EXPECT_FALSE(sessions.Check({1, sequence}).has_value()) << sequence;
   }
 }
 

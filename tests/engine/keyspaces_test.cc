@@ -344,7 +344,7 @@ TEST_F(KeyspacesTest, MultiGetRefusesReservedKeysAsGetDoes) {
   Open();
   const std::string reserved = KeyspacePrefix(1) + "k";
   const std::string_view keys[] = {"k", reserved};
-  EXPECT_FALSE(database_->Get(reserved));
+  EXPECT_FALSE(database_->Get(reserved).has_value());
   EXPECT_FALSE(database_->MultiGet(keys));
 }
 

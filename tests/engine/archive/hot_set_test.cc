@@ -163,7 +163,7 @@ TEST_P(HotSet, EvictsNothingDuringAnOutage) {
   std::uint64_t failures = 0;
   for (std::uint64_t i = 0; i < 6 * cold_.count; ++i) {
     const std::string key = KeyOf(random_.Below(cold_.count));
-    failures += machine_.database.Get(key, {.fill_cache = false}) ? 0 : 1;
+    failures += machine_.database.Get(key, {.fill_cache = false}).has_value() ? 0 : 1;
     if (i % (cold_.count / 2) == cold_.count / 4) {
       machine_.Run(1s, 1s);
     }

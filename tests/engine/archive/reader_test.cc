@@ -40,7 +40,7 @@ TEST(ArchiveReader, SeesAGrowingPrefixThroughFaultsBulkLoadsAndRestarts) {
       ASSERT_TRUE(followed || followed.error().code == ErrorCode::kUnavailable)
           << followed.error().Describe();
       writer.store->SetFaultRates({});
-      if (!followed && !reader.database().Get(key)) {  // It has failed for too long.
+      if (!followed && !reader.database().Get(key).has_value()) {  // It has failed for too long.
         ASSERT_ARCHIVE_OK(reader.CatchUp());
       }
       const auto found = std::find(states.begin() + static_cast<std::ptrdiff_t>(seen), states.end(),

@@ -9,8 +9,8 @@ firn::Result<void> NameOneOption() {
     return database.error();
   }
   const firn::Snapshot now = database->TakeSnapshot();
-  if (!database->Get("user:1", {.snapshot = &now}) ||
-      !database->Get("user:1", {.fill_cache = false}) ||
+  if (!database->Get("user:1", {.snapshot = &now}).has_value() ||
+      !database->Get("user:1", {.fill_cache = false}).has_value() ||
       !database->Put("user:1", "Alice", {.durability = firn::Durability::kDisk}) ||
       !database->Put("user:1", "Alice", {.applied_index = 1})) {
     return firn::Error{.code = firn::ErrorCode::kIo};
