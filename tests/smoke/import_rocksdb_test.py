@@ -466,7 +466,7 @@ def test_warns_of_a_disk_without_room_and_leaves_nothing_on_it(source):
 def test_replaces_what_an_interrupted_import_left_but_no_finished_one(source):
     with RocksDB(source) as rocks:
         rocks.write("put", b"k", b"v")
-    run("open", source.parent / "new.importing", "--create", given="put a b")
+    run("open", source.parent / "new.importing", "--create", given="put a b\n")
     imported(source)
     assert scan(source) == {b"k": b"v"}
     assert "database" in start_import(source).stderr

@@ -39,6 +39,15 @@ def test_a_failed_producer_erases_nothing():
         assert try_run(*words).returncode != 0
 
 
+@pytest.mark.parametrize("command", ["shell", "open", "batch"])
+@pytest.mark.parametrize("cut", ["del user:1", "put user:1 tru"])
+def test_a_line_that_its_producer_has_cut_changes_nothing(command, cut):
+    run("put", "user:1", "Ann", *DATA)
+    refused = try_run(command, *DATA, given=cut)
+    assert refused.returncode != 0 and "may be truncated" in refused.stderr
+    assert run("get", "user:1", *DATA).stdout == "Ann"
+
+
 def test_flags_may_precede_the_command():
     run("--data", "db", "--keyspace", "get", "--create", "put", "scan", "-5")
     assert run("--data=db", "--keyspace", "get", "--raw", "get", "scan").stdout == "-5"

@@ -119,7 +119,7 @@ def test_reports_and_skips_invalid_commands(database):
     assert "scan [PREFIX [COUNT]]" in done.stdout
     assert try_run("open", database + "2").returncode == 1
     assert ("exceeds the limit of 65536"
-            in try_run("open", database, given=f"put {'k' * 70_000} v").stderr)
+            in try_run("open", database, given=f"put {'k' * 70_000} v\n").stderr)
 
 
 def test_a_nodes_store_is_refused(directory):
@@ -127,7 +127,7 @@ def test_a_nodes_store_is_refused(directory):
     node = os.path.join(directory, "node")
     os.mkdir(node)
     store = os.path.join(node, "store-1")
-    try_run("open", store, "--create", given="put a b")
+    try_run("open", store, "--create", given="put a b\n")
     with open(os.path.join(node, "IDENTITY"), "w", encoding="ascii"):
         pass
     for words in (["open", store], ["open", node, "--create"], ["node", "--data", store], ["open", store, "--read-only"]):

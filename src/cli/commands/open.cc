@@ -130,6 +130,7 @@ class LineEditor {
   }
 
   bool is_typed() const { return is_typed_; }
+  bool may_be_truncated() const { return lines_.may_be_truncated(); }
 
  private:
   InputLines lines_;
@@ -152,7 +153,7 @@ Result<int> RunShell(ShellSession session) {
     if (!line) {
       break;
     }
-    exit_code = session.Execute(*line) ? exit_code : kFailed;
+    exit_code = session.Execute(*line, editor.may_be_truncated()) ? exit_code : kFailed;
   }
   return exit_code;
 }

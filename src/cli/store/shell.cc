@@ -283,7 +283,7 @@ Result<const ShellCommand*> TakeShellCommand(Words& words) {
   return command;
 }
 
-Outcome RunShellLine(ShellSession& session, std::string_view line) {
+Outcome RunShellLine(ShellSession& session, std::string_view line, bool may_be_truncated) {
   line.remove_suffix(line.ends_with('\r') ? 1 : 0);
   FIRN_TRY_ASSIGN(Words words,
                   SplitShellLine(line, session.context.notation == Notation::kEscaped));
@@ -297,6 +297,9 @@ Outcome RunShellLine(ShellSession& session, std::string_view line) {
   }
   if (is_cluster && session.is_read_only && command->need == ShellNeed::kWrites) {
     return Error{ErrorCode::kReadOnly, "the shell was started with --read-only"};
+  }
+  if (may_be_truncated && command->need == ShellNeed::kWrites) {
+    return SyntaxError("the last line has no line end, and may be truncated: add a newline");
   }
   if (command->need != ShellNeed::kNothing) {
     FIRN_TRY(session.store.CatchUp());
@@ -313,8 +316,8 @@ std::string ShellSession::Prompt() const {
   return keyspace.empty() ? "firn> " : "firn " + keyspace + "> ";
 }
 
-bool ShellSession::Execute(std::string_view line) {
-  const Outcome outcome = RunShellLine(*this, line);
+bool ShellSession::Execute(std::string_view line, bool may_be_truncated) {
+  const Outcome outcome = RunShellLine(*this, line, may_be_truncated);
   std::fflush(stdout);
   if (const auto* error = std::get_if<Error>(&outcome)) {
     std::fprintf(stderr, "%s\n", EscapeMessage(error->Describe()).c_str());

@@ -18,7 +18,7 @@ namespace firn::cli {
 struct ShellSession {
   std::string Prompt() const;
   // Runs a line and prints its output, or its error. Returns false after an error.
-  bool Execute(std::string_view line);
+  bool Execute(std::string_view line, bool may_be_truncated = false);
 
   ClientContext context;  // For the output. It needs no client.
   Store& store;
