@@ -42,6 +42,7 @@ def test_every_release_has_fixtures_and_an_upgrade_test():
 def test_the_last_release_is_in_the_release_check_and_the_first_upgrade() -> None:
     version, commit = RELEASED[0]
     assert (version, commit) == (releases.LAST_RELEASE, releases.LAST_COMMIT)
+    assert (HERE / f"cluster-{version}.tar.xz").exists()
     assert f"upgrade extended -k {version})" in (ROOT / "tests/cluster/CMakeLists.txt").read_text()
 
 
