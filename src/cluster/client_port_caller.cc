@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/archive_key_trailer.h"
 #include "base/check.h"
 #include "base/rpc_code.h"
 #include "client/calls/failure.h"
@@ -124,6 +125,7 @@ Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::stri
                                 response.awaited_addresses().end());
   view.provisional_list = response.bootstrap().provisional_list();
   view.may_be_second = response.bootstrap().may_be_second();
+  view.has_archive_key = !client::TrailerOf(attempt.trailers, kArchiveKeyTrailer).empty();
   if (view.cluster == 0) {
     view.members[view.node] = {response.directory_id(), view.peer_address, endpoint};
     view.members[view.node].wants_vote = response.bootstrap().wants_vote();

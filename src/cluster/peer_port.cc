@@ -70,6 +70,7 @@ Result<PeerReply> DecodePeerReply(std::string_view bytes) {
       reply.holder = {in.Varint(), std::string(in.String())};
     }
   }
+  reply.has_archive_key = in.ok() && !in.done() && in.Little<std::uint8_t>() != 0;
   if (!in.ok()) {
     return MalformedMessage("peer reply", bytes);
   }
@@ -109,6 +110,7 @@ std::string EncodeReply(const PeerReply& reply) {
     PutVarint(out, reply.holder->process);
     PutString(out, reply.holder->address);
   }
+  out.push_back(reply.has_archive_key ? '\1' : '\0');
   return out;
 }
 

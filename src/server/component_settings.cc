@@ -67,7 +67,8 @@ cluster::ClusterSettings ClusterSettingsOf(const Config& config,
           .etcd_directory = config.etcd_directory,
           .discovery_srv_spelling = config.NameOf("discovery-srv"),
           .peer_advertise_spelling = config.NameOf("peer-advertise"),
-          .learner = config.learner};
+          .learner = config.learner,
+          .has_archive_key = !config.archive.url.empty() && !config.archive.key_file.empty()};
 }
 
 PeerTransportConfig PeerConfigOf(const Config& config, const net::DescriptorBudget& descriptors) {

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/archive_key_trailer.h"
 #include "base/check.h"
 #include "firn/v1/cluster.pb.h"
 #include "server/firn/cluster_service.h"
@@ -56,7 +57,12 @@ Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config,
                                                  std::unique_ptr<net::ClientListener> listener,
                                                  const WaitingNode& node) {
   const auto describe = [&node] {
-    return std::make_shared<FixedReply>(rpc::RpcStatus(), StatusWhileWaiting(node.Get()));
+    const WaitingNode::State state = node.Get();
+    rpc::RpcStatus status;
+    if (state.reply.has_archive_key) {
+      status.trailers = {{kArchiveKeyTrailer, "true"}};
+    }
+    return std::make_shared<FixedReply>(std::move(status), StatusWhileWaiting(state));
   };
   const auto refuse = [&node] {
     return std::make_shared<FixedReply>(StatusOf(NotJoinedYet(node.Get().why)),

@@ -442,7 +442,8 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                            .has_peer_ca = has_peer_ca},
                                 .serves_etcd = cluster_.serves_etcd,
                                 .probe_level = probe,
-                                .has_archive = archive_ != nullptr});
+                                .has_archive = archive_ != nullptr,
+                                .on_key_mark = [this] { membership_->runner().NoteKeyMark(); }});
 }
 
 // A node without an etcd port needs them too, for logins on its client port.

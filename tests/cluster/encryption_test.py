@@ -11,6 +11,7 @@ import grpc
 import pytest
 
 from archiving import Member, moment, noise, restored
+from ports import free_address
 from program import PROGRAM, run, try_run
 from servers import ANY_PORT, NotReady
 from waiting import SECONDS_MAX, until
@@ -132,7 +133,7 @@ def test_members_pass_the_mark_on_until_each_has_deleted_it(node, keys, tmp_path
         first.start()
         for former, heir in (first, second), (second, third):
             join(heir, former)
-            until((heir.data / "ARCHIVE-ENCRYPTED").exists, "the mark", former, heir)
+            assert (heir.data / "ARCHIVE-ENCRYPTED").exists()
             heir.firn("remove-member", former.addresses["node"], "--timeout", SECONDS_MAX)
             former.kill()
             assert needs_key(heir) and PLAINTEXT in heir.firn("dump").stderr
@@ -141,6 +142,49 @@ def test_members_pass_the_mark_on_until_each_has_deleted_it(node, keys, tmp_path
         assert not needs_key(third.start())
         join(fourth, third)
         assert not needs_key(fourth)
+
+
+def test_a_joiner_without_the_key_uploads_nothing_to_another_store(node, tmp_path):
+    with Member(tmp_path / "joiner", tmp_path / "elsewhere") as joiner:
+        with pytest.raises(NotReady, match="no key was given.*ARCHIVE-ENCRYPTED"):
+            joiner.start(join=node.addresses["client"])
+    assert not list(tmp_path.glob("elsewhere/*/*"))
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+@pytest.mark.parametrize("has_peer_urls", [False, True])
+def test_a_founder_without_the_key_uploads_nothing(keys, tmp_path, has_peer_urls, is_late):
+    ports = {name: free_address() for name in "abc"}
+
+    def member(name, store, **settings):
+        if has_peer_urls:
+            settings |= {"name": name, "peer_listen": ports[name], "initial_cluster": ",".join(
+                f"{other}=http://{address}" for other, address in ports.items())}
+        else:
+            settings |= {"listen": ports[name], "join": ",".join(ports.values()),
+                         "bootstrap": "majority"}
+        return Member(tmp_path / name, tmp_path / store, **settings)
+
+    with (member("a", "archive", archive_key_file=keys[0]) as first,
+          member("b", "archive", archive_key_file=keys[0]) as second,
+          member("c", "elsewhere") as keyless,
+          concurrent.futures.ThreadPoolExecutor() as pool):
+        for start in [pool.submit(first.start), pool.submit(second.start)] if is_late else []:
+            start.result()
+        if not is_late:
+            first.serve(first.settings)
+        with pytest.raises(NotReady, match="no key was given.*ARCHIVE-ENCRYPTED"):
+            keyless.start()
+    assert not list(tmp_path.glob("elsewhere/*/*"))
+
+
+def test_members_that_are_older_than_the_key_get_the_mark(keys, tmp_path):
+    with Member(tmp_path / "first") as first, Member(tmp_path / "second") as second:
+        second.start(join=first.start().addresses["client"])
+        first.stop()
+        first.start(archive=tmp_path / "archive", archive_key_file=keys[0],
+                    listen=first.addresses["client"], peer_listen=first.addresses["peer"])
+        until((second.data / "ARCHIVE-ENCRYPTED").exists, "the mark", first, second)
 
 
 def test_a_restart_replaces_an_archive_whose_key_objects_are_lost(node, keys, tmp_path):

@@ -54,6 +54,7 @@ struct PeerReply {
   std::optional<Holder> holder{};
   std::string peer_address{};  // As advertised. Up to 0.4.0, only the client port carries it.
   std::vector<std::string> awaited_addresses{};  // A waiting node's --join, on the client port.
+  bool has_archive_key = false;  // Its data has one. The client port says so in a trailer.
 };
 
 // One attempt, which ends within seconds. It fails with kIo if no node answers, and a probe of a

@@ -10,6 +10,7 @@
 #include "cluster/membership/founding_rules.h"
 #include "cluster/membership/rival_detector.h"
 #include "cluster/takeover/origin_file.h"
+#include "db/directory/plaintext_warning.h"
 #include "env/scheduler.h"
 #include "limits/limit.h"
 #include "replica/node/node_directory.h"
@@ -73,13 +74,15 @@ struct MembershipRunner::Performer {
     }
     host.OnProgress(progress);
   }
-  void operator()(const action::OpenPort& port) const { Completion()(host.OpenPort(port)); }
+  void operator()(action::OpenPort port) const {
+    if (port.reply) {
+      port.reply->has_archive_key = runner.settings_.has_archive_key;
+    }
+    Completion()(host.OpenPort(port));
+  }
   void operator()(const action::ClosePeerPort&) const { host.ClosePeerPort(); }
   void operator()(const action::StoreFile& file) const { Completion()(runner.Store(file)); }
-  void operator()(const action::Create& node) const {
-    Completion()(node.converts_etcd ? host.ConvertEtcd(node.identity, node.initial)
-                                    : CreateNode(runner.node_, node.identity, node.initial));
-  }
+  void operator()(const action::Create& node) const { Completion()(runner.Create(node)); }
   void operator()(const action::ReadBarrier&) const { runner.replica_->Read(Completion()); }
   void operator()(const action::Propose& proposal) const {
     runner.replica_->ChangeMembership(proposal.request, Completion());
@@ -125,6 +128,12 @@ std::chrono::nanoseconds MembershipRunner::Turn() {
     events_.emplace_back(event::Timeout{});
   }
   while (const std::optional<MembershipEvent> next = NextEvent()) {
+    const auto* const completed = std::get_if<event::Completed>(&*next);
+    if (const auto* reply =
+            completed ? std::get_if<Result<PeerReply>>(&completed->outcome) : nullptr;
+        reply != nullptr && *reply && (*reply)->has_archive_key) {
+      clusters_with_key_.insert((*reply)->cluster);
+    }
     for (const Action& each : machine_.Step(*next, Observe())) {
       std::visit(Performer{*this, host_, each.id}, each.what);
     }
@@ -169,6 +178,15 @@ Result<void> MembershipRunner::Store(const action::StoreFile& file) {
     return made;
   }
   return host_.ReplaceFile(path, *file.content);
+}
+
+// The mark precedes all data, so a new member that lacks the key never uploads any (I-A28).
+Result<void> MembershipRunner::Create(const action::Create& node) {
+  if (clusters_with_key_.contains(node.identity.cluster) || clusters_with_key_.contains(0)) {
+    FIRN_TRY(Store({kEncryptionMarkName, std::string()}));
+  }
+  return node.converts_etcd ? host_.ConvertEtcd(node.identity, node.initial)
+                            : CreateNode(node_, node.identity, node.initial);
 }
 
 void MembershipRunner::Stop() {
@@ -221,6 +239,7 @@ void MembershipRunner::NoteUnregisteredDialler(NodeId node, const std::string& a
 void MembershipRunner::Attach(Replica& replica, const std::string& peer_address) {
   replica_ = &replica;
   peer_address_ = peer_address;
+  has_key_mark_ = NeedsPlaintextWarning(*node_.environment.files, node_.directory);
   if (const Result<Origin> origin = ReadOrigin(*node_.environment.files, node_.directory)) {
     origin_ = origin->founder;
   }
@@ -236,7 +255,8 @@ PeerReply MembershipRunner::View() const {
                  .change = {CommandStatus::kNotLeader},
                  .origin = origin_,
                  .process = settings_.process,
-                 .peer_address = peer_address_};
+                 .peer_address = peer_address_,
+                 .has_archive_key = has_key_mark_};
   for (const MemberStatus& member : status.members) {
     view.members[member.id] = member.member;
   }

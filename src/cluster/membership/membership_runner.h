@@ -4,6 +4,7 @@
 // It has no thread: its owner calls Turn. Thread-safe, but calls of Turn and Stop must not overlap.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -11,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -75,6 +77,8 @@ class MembershipRunner {
   // The rest requires Attach. Callbacks run exactly once, on any thread, and must be quick.
 
   void NoteUnregisteredDialler(NodeId node, const std::string& address);
+  // The directory has got ARCHIVE-ENCRYPTED since.
+  void NoteKeyMark() { has_key_mark_ = true; }
   // The answer to a probe.
   PeerReply View() const FIRN_EXCLUDES(mutex_);
   // What an operator should know about how the cluster was or would be created.
@@ -101,12 +105,16 @@ class MembershipRunner {
   std::optional<MembershipEvent> NextEvent() FIRN_EXCLUDES(mutex_);
   Observation Observe() const;
   Result<void> Store(const action::StoreFile& file);
+  Result<void> Create(const action::Create& node);
 
   const NodeSetup node_;
   MembershipHost& host_;
   const MembershipSettings settings_;
   MembershipMachine machine_;
+  // Those of the nodes that have reported an archive key. 0 stands for nodes that still wait.
+  std::set<std::uint64_t> clusters_with_key_;
   // Set by Attach.
+  std::atomic<bool> has_key_mark_ = false;
   Replica* replica_ = nullptr;
   std::string peer_address_;
   std::optional<EtcdPosition> origin_;

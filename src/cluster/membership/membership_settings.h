@@ -48,6 +48,7 @@ struct MembershipSettings {
   bool acts_as_etcd = false;        // Started by `firn etcd serve`.
   bool peer_port_has_tls = false;   // The advertised peer address requires TLS.
   bool has_fixed_peer_port = true;  // Otherwise no former peer can know it.
+  bool has_archive_key = false;
   AdvertisedAddresses advertised{};
   std::optional<EtcdMember> etcd{};  // Set if a new node takes etcd's data over.
   // Set if other members would reject the peer certificate. The node can then only run alone.

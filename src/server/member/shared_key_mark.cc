@@ -53,11 +53,12 @@ Result<KeyMarks> ReadKeyMarks(const Replica& replica) {
 }  // namespace
 
 SharedKeyMark::SharedKeyMark(cluster::BlockingReplica blocking, OwnedLane& workers,
-                             std::string directory, bool has_archive)
+                             std::string directory, bool has_archive, std::function<void()> on_set)
     : blocking_(std::move(blocking)),
       workers_(workers),
       directory_(std::move(directory)),
       has_archive_(has_archive),
+      on_set_(std::move(on_set)),
       is_set_(NeedsPlaintextWarning(*PosixFileSystem(), directory_)) {}
 
 rpc::MetadataList SharedKeyMark::TrailersAfter(bool reads_row) const {
@@ -95,6 +96,7 @@ Result<void> SharedKeyMark::Share() {
   if (!is_set_ && marks.PassTo(self.directory)) {
     FIRN_TRY(WriteEncryptionMark(*PosixFileSystem(), directory_));
     is_set_ = true;
+    on_set_();
   }
   if (marks.has_file[self.directory] == is_set_) {
     return {};

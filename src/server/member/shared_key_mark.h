@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Passes the file ARCHIVE-ENCRYPTED on to every member, through a row of the store
-// (docs/internals/format/replica-state.md, "Key marks"). Thread-safe.
+// Passes the file ARCHIVE-ENCRYPTED on to members that are older than the key, through a row of the
+// store (docs/internals/format/replica-state.md, "Key marks"). Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <string>
 
 #include "base/rpc_code.h"
@@ -17,9 +18,10 @@ namespace firn::server {
 
 class SharedKeyMark {
  public:
-  // The lane must be drained before this object is destroyed.
+  // The lane must be drained before this object is destroyed. It runs `on_set` when it has created
+  // the file.
   SharedKeyMark(cluster::BlockingReplica blocking, OwnedLane& workers, std::string directory,
-                bool has_archive);
+                bool has_archive, std::function<void()> on_set);
 
   // Whether this member's directory has the file.
   bool is_set() const { return is_set_; }
@@ -38,6 +40,7 @@ class SharedKeyMark {
   OwnedLane& workers_;
   const std::string directory_;
   const bool has_archive_;
+  const std::function<void()> on_set_;
   std::atomic<bool> is_set_;
   std::atomic<bool> is_busy_ = false;
   std::chrono::nanoseconds due_at_{0};

@@ -35,7 +35,7 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
                 .scheduler = scheduler,
                 .timeout = std::chrono::seconds(3),
                 .is_stopping = [this] { return availability.is_stopping(); }},
-               workers, directory, options.has_archive),
+               workers, directory, options.has_archive, options.on_key_mark),
       level({.replica = replica,
              .scheduler = scheduler,
              .clock = clock,

@@ -54,6 +54,7 @@ struct ApiRuntime : ServedNode {
     // Returns the cluster level that another member supports.
     std::function<Result<std::uint64_t>(const MemberStatus&)> probe_level;
     bool has_archive = false;
+    std::function<void()> on_key_mark = [] {};  // See SharedKeyMark.
   };
   ApiRuntime(const ServedNode& node, const Options& options);
   ~ApiRuntime();
