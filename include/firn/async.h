@@ -122,7 +122,7 @@ class AsyncTransaction {
   void Delete(std::string_view key) const;
   // Deletes all keys in [lower, upper) at the commit.
   void DeleteRange(std::string_view lower, std::optional<std::string_view> upper) const;
-  // Adds to a number that is stored as decimal text, without reading it.
+  // Adds to a number like Database::Add. The commit checks the value, so it causes no conflict.
   void Add(std::string_view key, std::int64_t number) const;
   // Adds bytes to the end of a value, without reading it.
   void Append(std::string_view key, std::string_view bytes) const;
@@ -162,6 +162,9 @@ class AsyncDatabase {
              const WriteOptions& options = {}) const;
   // Deletes `key`, whether or not it exists.
   CallId Delete(std::string_view key, Callback<void> done, const WriteOptions& options = {}) const;
+  // Adds `number` to the value of `key`, and passes the sum.
+  CallId Increment(std::string_view key, std::int64_t number, Callback<std::int64_t> done,
+                   const WriteOptions& options = {}) const;
   // Applies all operations of `batch` atomically.
   CallId Write(WriteBatch batch, Callback<void> done, const WriteOptions& options = {}) const;
 

@@ -178,6 +178,8 @@ FIRN_API firn_error* firn_keyspaces(const firn_database* database, firn_value** 
 /* Per-write options. Passing NULL to a write uses the database's defaults. */
 typedef struct firn_write_options firn_write_options;
 FIRN_API firn_write_options* firn_write_options_new(void);
+/* As a write's expire_after, makes the value permanent, even in a keyspace that has a lifetime. */
+#define FIRN_NEVER_EXPIRES UINT64_MAX
 /* Accepts durability, expire_after and applied_index. */
 FIRN_API firn_error* firn_write_options_set(firn_write_options* options, const char* name,
                                             uint64_t value);
@@ -198,6 +200,10 @@ FIRN_API firn_error* firn_merge(firn_database* database, const char* key, size_t
                                 const firn_write_options* options);
 FIRN_API firn_error* firn_add(firn_database* database, const char* key, size_t key_size,
                               int64_t number, const firn_write_options* options);
+/* Adds like firn_add, and returns the sum. */
+FIRN_API firn_error* firn_increment(firn_database* database, const char* key, size_t key_size,
+                                    int64_t number, const firn_write_options* options,
+                                    int64_t* sum);
 FIRN_API firn_error* firn_append(firn_database* database, const char* key, size_t key_size,
                                  const char* bytes, size_t size, const firn_write_options* options);
 FIRN_API firn_error* firn_write(firn_database* database, const firn_batch* batch,
@@ -264,6 +270,9 @@ FIRN_API void firn_batch_add(firn_batch* batch, const char* key, size_t key_size
 FIRN_API void firn_batch_append(firn_batch* batch, const char* key, size_t key_size,
                                 const char* bytes, size_t size);
 /* `expire_after` is in milliseconds, and has the effect of the write option. */
+FIRN_API void firn_batch_put_with_expiry(firn_batch* batch, const char* key, size_t key_size,
+                                         const char* value, size_t value_size,
+                                         uint64_t expire_after);
 FIRN_API void firn_batch_merge_with_expiry(firn_batch* batch, const char* key, size_t key_size,
                                            const char* operand, size_t operand_size,
                                            uint64_t expire_after);
@@ -292,6 +301,8 @@ typedef struct firn_entry {
   size_t keyspace_size;
   uint64_t expires;  /* Unix time in milliseconds; 0 means no expiry. */
   uint64_t sequence; /* Set only by change streams. */
+  /* Set only by batches: the lifetime that a call ending in _with_expiry has given, or else 0. */
+  uint64_t expire_after;
 } firn_entry;
 FIRN_API void firn_batch_for_each(const firn_batch* batch,
                                   void (*visit)(void* context, const firn_entry* entry),

@@ -80,8 +80,8 @@ class Pin {
 }  // namespace internal
 
 // A point-in-time view of a database. Reads through it see exactly the writes acknowledged before
-// it was taken. Holding one keeps old versions from being compacted away. Cheap to copy; the
-// snapshot is released when its last copy is destroyed.
+// it was taken, and no key expires in it. Holding one keeps old versions from being compacted away.
+// Cheap to copy; the snapshot is released when its last copy is destroyed.
 //
 // On a cluster, one member keeps the snapshot. Reads return kSnapshotLost if that member fails or
 // restarts, or if the snapshot was not read for an hour. A load balancer may send a read to any
@@ -303,9 +303,15 @@ class Database {
   // but Put does not accept it. A cluster returns kUnsupported.
   Result<void> Merge(std::string_view key, std::string_view operand,
                      const WriteOptions& options = {});
-  // Adds `number` to a value that is stored as decimal text. A missing or non-numeric value counts
-  // as 0. Add does not read the value, so it costs the same as a put.
+  // Adds `number` to a 64-bit integer that is stored as decimal text, perhaps with a + or with
+  // white space around it. A missing value counts as 0. Returns kInvalidArgument and changes
+  // nothing if the value is anything else, or if the sum would overflow. A batch or a transaction
+  // with such an add fails as a whole. Concurrent adds never conflict, and share their syncs.
   Result<void> Add(std::string_view key, std::int64_t number, const WriteOptions& options = {});
+  // Adds like Add, and returns the sum. No other add to the key comes in between. A cluster returns
+  // kUnsupported while it has a member of release 0.6.0.
+  Result<std::int64_t> Increment(std::string_view key, std::int64_t number = 1,
+                                 const WriteOptions& options = {});
   // Adds `bytes` to the end of a value. Append does not read the value, so it costs the same as a
   // put. In a directory, the size limit of a value applies to each call, and a value that grows
   // beyond it is still read whole. On a cluster, the limit applies to the whole value.

@@ -143,9 +143,10 @@ struct Options {
   // it for many small databases. A budget smaller than four memtables is raised to four memtables.
   std::size_t memtable_bytes = std::size_t{64} << 20;
 
-  // Default durability, unless WriteOptions overrides it. Use kDisk if losing the last
-  // sync_interval of writes on power loss is unacceptable.
-  Durability durability = Durability::kProcess;
+  // What a write survives once it returns, unless WriteOptions overrides it. With kDisk, a lone
+  // write waits for the disk, and batches and concurrent writes share that wait. Use kProcess if a
+  // power loss may undo the last sync_interval of writes. It has no effect without a WAL.
+  Durability durability = Durability::kDisk;
 
   // Maximum delay before a kProcess write is synced in the background; 0 leaves syncing to the
   // operating system. Raise it to reduce the load on a slow disk.
@@ -264,18 +265,19 @@ struct ScrubOptions {
   std::chrono::milliseconds pause{86'400'000};
 };
 
+// As the lifetime of a write, makes its value permanent, even in a keyspace that has a lifetime.
+inline constexpr std::chrono::milliseconds kNeverExpires = std::chrono::milliseconds::max();
+
 // Options for one write, batch or commit.
 struct WriteOptions {
   // Overrides Options::durability for this write.
   std::optional<Durability> durability{};
 
-  // Time to live (TTL) of the value, by the system clock. A later put without one clears it. Add,
-  // Append and Merge apply it only when they create the value; an existing value keeps its expiry.
-  // Commit applies it to all of the transaction's writes. Deletes ignore it. Write rejects it,
-  // because a batch sets the expiry per put.
-  //
-  // Compactions free the space of expired keys. A database that is open for less than ten minutes
-  // frees only the keys that had expired during an earlier run.
+  // Time to live (TTL) of the value, or kNeverExpires. It is elapsed time, which no step of the
+  // system clock shortens. A later put without one clears it. Add, Increment, Append and Merge
+  // apply it only when they create the value; an existing value keeps its expiry. Commit applies it
+  // to all of the transaction's writes. Deletes ignore it. Write rejects it, because a batch sets
+  // the expiry per put. Compactions free the space of expired keys.
   std::optional<std::chrono::milliseconds> expire_after{};
 
   // Index of this write in the external log that replaces the WAL. Requires Options::wal to be off,

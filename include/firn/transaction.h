@@ -86,7 +86,7 @@ class Transaction {
   void DeleteRange(std::string_view lower, std::optional<std::string_view> upper);
   // Writes an operand for the keyspace's merge operator, without reading the value.
   void Merge(std::string_view key, std::string_view operand);
-  // Adds to a number that is stored as decimal text. It reads nothing, so it causes no conflict.
+  // Adds to a number like Database::Add. The commit checks the value, so it causes no conflict.
   void Add(std::string_view key, std::int64_t number);
   // Adds bytes to the end of a value. It reads nothing, so it causes no conflict.
   void Append(std::string_view key, std::string_view bytes);

@@ -38,6 +38,8 @@ struct BatchEntry {
   std::optional<std::chrono::system_clock::time_point> expires{};  // For kPut; see ChangeStream.
   std::optional<std::string_view> keyspace{};  // Unset: the keyspace the batch is written to.
                                                // Empty: the database itself.
+  // In a batch, the lifetime that a call ending in WithExpiry has given the operation.
+  std::optional<std::chrono::milliseconds> expire_after{};
 };
 
 // A list of writes that Database::Write applies atomically, even across a crash. Later operations
@@ -47,8 +49,8 @@ class WriteBatch {
   // Sets the value of `key`. The size limits of keys and values are checked when the batch is
   // written.
   void Put(std::string_view key, std::string_view value);
-  // Puts a value that becomes invisible at `expires`. A time that you compute from a lifetime
-  // depends on the client's clock, even on a cluster.
+  // Puts a value that becomes invisible at `expires`. For a lifetime, use PutWithExpiry, which does
+  // not depend on this machine's clock.
   void Put(std::string_view key, std::string_view value,
            std::chrono::system_clock::time_point expires);
   // Deletes `key`, whether or not it exists.
@@ -58,17 +60,20 @@ class WriteBatch {
   void DeleteRange(std::string_view lower, std::optional<std::string_view> upper);
   // Writes an operand for the keyspace's merge operator: see Database::Merge.
   void Merge(std::string_view key, std::string_view operand);
-  // Adds to a number that is stored as decimal text, without reading it: see Database::Add.
+  // Adds to a number that is stored as decimal text: see Database::Add.
   void Add(std::string_view key, std::int64_t number);
   // Adds bytes to the end of a value, without reading it: see Database::Append.
   void Append(std::string_view key, std::string_view bytes);
-  // Like Merge, with the effect of WriteOptions::expire_after. ForEach does not show the expiry.
+  // Like Put, with the effect of WriteOptions::expire_after. The lifetime begins at the write.
+  void PutWithExpiry(std::string_view key, std::string_view value,
+                     std::chrono::milliseconds expire_after);
+  // Like Merge, with the effect of WriteOptions::expire_after.
   void MergeWithExpiry(std::string_view key, std::string_view operand,
                        std::chrono::milliseconds expire_after);
-  // Like Add, with the effect of WriteOptions::expire_after. ForEach does not show the expiry.
+  // Like Add, with the effect of WriteOptions::expire_after.
   void AddWithExpiry(std::string_view key, std::int64_t number,
                      std::chrono::milliseconds expire_after);
-  // Like Append, with the effect of WriteOptions::expire_after. ForEach does not show the expiry.
+  // Like Append, with the effect of WriteOptions::expire_after.
   void AppendWithExpiry(std::string_view key, std::string_view bytes,
                         std::chrono::milliseconds expire_after);
 
@@ -92,7 +97,7 @@ class WriteBatch {
   // Size of the encoded batch, which is roughly what it adds to the WAL.
   std::size_t bytes() const { return operations_.size(); }
 
-  // The operations as the log stores them (docs/internals/format/wal.md, "operation").
+  // For internal use: the operations (docs/internals/format/wal.md, "operation").
   std::string_view encoded() const { return operations_; }
 
  private:

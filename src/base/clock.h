@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The only source of time. Now is monotonic and meaningful only within a process. Persistent
-// timestamps use UnixNow, which can jump backwards. Tests step a ManualClock.
+// The only source of time. Now is monotonic and meaningful only within a process. SinceBoot is
+// meaningful until the machine restarts. UnixNow can jump both ways. Tests step a ManualClock.
 #pragma once
 
 #include <atomic>
@@ -19,6 +19,12 @@ class Clock {
   virtual std::chrono::milliseconds UnixNow() const = 0;
   // Like UnixNow, but exact, and rounded down. Slower.
   virtual std::chrono::microseconds ExactUnixNow() const { return UnixNow(); }
+  // Time since the machine started, including suspensions. Thread-safe.
+  virtual std::chrono::nanoseconds SinceBoot() const { return Now(); }
+  // Differs for each start of each machine. 0 if it is unknown. Thread-safe.
+  virtual std::uint64_t BootId() const { return 0; }
+  // Whether the kernel says that UnixNow follows a time server. Thread-safe.
+  virtual bool IsSynchronized() const { return false; }
 };
 
 class MonotonicClock final : public Clock {
@@ -34,6 +40,9 @@ class MonotonicClock final : public Clock {
     return std::chrono::floor<std::chrono::microseconds>(
         std::chrono::system_clock::now().time_since_epoch());
   }
+  std::chrono::nanoseconds SinceBoot() const override;
+  std::uint64_t BootId() const override;
+  bool IsSynchronized() const override;
 };
 
 class ManualClock final : public Clock {
@@ -43,14 +52,32 @@ class ManualClock final : public Clock {
   }
   std::chrono::milliseconds UnixNow() const override {
     constexpr std::chrono::hours kStart{24 * 365 * 50};
-    return kStart + std::chrono::duration_cast<std::chrono::milliseconds>(Now());
+    return kStart + std::chrono::duration_cast<std::chrono::milliseconds>(Now()) +
+           std::chrono::milliseconds(error_.load(std::memory_order_relaxed));
   }
+  std::chrono::nanoseconds SinceBoot() const override {
+    return Now() - std::chrono::nanoseconds(booted_.load(std::memory_order_relaxed));
+  }
+  std::uint64_t BootId() const override { return boot_.load(std::memory_order_relaxed); }
+  bool IsSynchronized() const override { return is_synchronized_; }
+
   void Advance(std::chrono::nanoseconds step) {
     now_.fetch_add(step.count(), std::memory_order_relaxed);
   }
+  // Moves only the wall clock.
+  void StepWall(std::chrono::milliseconds step) { error_ += step.count(); }
+  void Reboot() {
+    booted_ = now_.load();
+    ++boot_;
+  }
+  void set_synchronized(bool is_synchronized) { is_synchronized_ = is_synchronized; }
 
  private:
   std::atomic<std::int64_t> now_{0};
+  std::atomic<std::int64_t> error_{0};
+  std::atomic<std::int64_t> booted_{0};
+  std::atomic<std::uint64_t> boot_{1};
+  std::atomic<bool> is_synchronized_{false};
 };
 
 }  // namespace firn

@@ -121,7 +121,6 @@ Environment SystemEnvironment(OptionValues& values) {
   if (used.in_memory) {
     environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());
     used.wal = false;
-    used.durability = Durability::kProcess;
   }
   environment.logs_events = !used.in_memory;
   environment.holds_reserve = !used.in_memory;

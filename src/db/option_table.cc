@@ -250,9 +250,6 @@ std::optional<OptionProblem> FindOptionProblem(const Options& options,
   if (!options.create_if_missing && options.error_if_exists) {
     return OptionProblem{FindOptionRow("error_if_exists"), "requires create_if_missing"};
   }
-  if (!options.wal && options.durability == Durability::kDisk) {
-    return OptionProblem{FindOptionRow("durability"), "cannot be kDisk with wal off"};
-  }
   return std::nullopt;
 }
 
