@@ -19,7 +19,7 @@ endif()
 
 # The SONAME names the oldest release whose programs can load this library. It changes only with a
 # break of the ABI, which tests/compat/abi_test.py detects.
-set(FIRN_COMPATIBLE_VERSION 0.2)
+set(FIRN_COMPATIBLE_VERSION 0.7)
 
 # firn_limit_exports(TARGET MAP): TARGET exports only what the version script MAP lists. A shared
 # library has no undefined symbol, while a module leaves its interpreter's symbols undefined.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Debian packages, built with CPack by `./dev package`: firn (program and service), libfirn0.2
-# (shared library), libfirn-s3-0.2 (buckets), libfirn-client0.2 (clusters), libfirn-dev (development
+# Debian packages, built with CPack by `./dev package`: firn (program and service), libfirn0.7
+# (shared library), libfirn-s3-0.7 (buckets), libfirn-client0.7 (clusters), libfirn-dev (development
 # files) and firn-leveldb (LevelDB compatibility).
 set(FIRN_MAINTAINER "Firn maintainers <maintainers@firn.example>" CACHE STRING
   "Who answers for the packages: a name and an address")

@@ -5,6 +5,7 @@ CXX and CXXFLAGS are those of that build, and FIRN_PRELOAD is its sanitizer's ru
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -12,7 +13,7 @@ import pytest
 from releases import LAST_RELEASE, extract
 
 BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
-SONAME_SUFFIX = ".so.0.2"
+SONAME_SUFFIX = ".so.0.7"
 # A line for each function: LIBRARY NAME@@VERSION.
 SYMBOLS = [line.split() for line in pathlib.Path(__file__).with_name("symbols.txt").read_text().splitlines()]
 
@@ -30,7 +31,13 @@ def c_versions(symbols):
 
 @pytest.fixture(name="release")
 def _release(tmp_path):
-    return extract(LAST_RELEASE, tmp_path, "include", "docs")
+    """With another SONAME, the release's programs do not load these libraries, and are rebuilt."""
+    release = extract(LAST_RELEASE, tmp_path, "include", "docs", "cmake")
+    soname = re.search(r"FIRN_COMPATIBLE_VERSION ([\d.]+)", (release / "cmake/Library.cmake").read_text())
+    if f".so.{soname[1]}" != SONAME_SUFFIX:
+        shutil.copytree(pathlib.Path(__file__).parents[2] / "include", release / "include",
+                        dirs_exist_ok=True)
+    return release
 
 
 def blocks(page, language):

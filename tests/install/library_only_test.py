@@ -48,7 +48,7 @@ class TestLibraryOnly:
         needed = dynamic(self.library, "NEEDED")
         assert needed_besides(self.library, *ENGINE_LIBRARIES) == []
         assert any(name.startswith("liblz4.") for name in needed), needed
-        assert dynamic(self.library, "SONAME") == ["libfirn.so.0.2"]
+        assert dynamic(self.library, "SONAME") == ["libfirn.so.0.7"]
 
     def test_the_shared_library_exports_what_its_headers_declare_and_nothing_else(self):
         declared = words_of_headers(self.prefix / "include")

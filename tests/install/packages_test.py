@@ -14,7 +14,7 @@ from program import clean_environment
 from shared_object import run
 
 BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
-PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-s3-0.2", "libfirn-client0.2", "libfirn-dev")
+PACKAGES = ("firn", "firn-leveldb", "libfirn0.7", "libfirn-s3-0.7", "libfirn-client0.7", "libfirn-dev")
 OPTION_NAMES = re.compile(r"^  (?:-\w,)?(--[\w,-]+)", re.M)
 # Prints bash's completions for the last word.
 COMPLETE = """source "$1"; shift; compopt() { :; }
@@ -75,13 +75,13 @@ class TestPackages:
             assert f"{library} (>=" in self.field("firn", "Depends")
         for package in PACKAGES:
             assert not re.search("libgrpc|libabsl|libre2|libc-ares", self.field(package, "Depends"))
-        assert not re.search("libcurl|libnghttp2|libssl", self.field("libfirn0.2", "Depends"))
-        for library in ("libfirn0.2 (=", "libnghttp2-14 (>=", "libssl3 (>="):
-            assert library in self.field("libfirn-client0.2", "Depends")
-        for package in ("firn", "libfirn-s3-0.2"):
+        assert not re.search("libcurl|libnghttp2|libssl", self.field("libfirn0.7", "Depends"))
+        for library in ("libfirn0.7 (=", "libnghttp2-14 (>=", "libssl3 (>="):
+            assert library in self.field("libfirn-client0.7", "Depends")
+        for package in ("firn", "libfirn-s3-0.7"):
             assert "libcurl4 (>=" in self.field(package, "Depends")
         assert "libsnappy" in self.field("firn-leveldb", "Depends")
-        for package in ("libfirn0.2", "libfirn-client0.2"):
+        for package in ("libfirn0.7", "libfirn-client0.7"):
             assert (f"{package} (= {self.field('firn', 'Version')})"
                     in self.field("libfirn-dev", "Depends"))
 
@@ -89,9 +89,9 @@ class TestPackages:
         files = "\n".join(str(path.relative_to(self.files)) for path in self.files.rglob("*")
                           if not path.is_dir())
         for pattern in ("usr/lib/.*libfirn-leveldb.so",
-                        "usr/lib/.*libfirn.so.0.2", "usr/lib/.*libfirn.a", "usr/lib/.*/firn.pc",
+                        "usr/lib/.*libfirn.so.0.7", "usr/lib/.*libfirn.a", "usr/lib/.*/firn.pc",
                         "usr/include/firn/database.h", "usr/lib/systemd/system/firn.service",
-                        "usr/lib/.*libfirn_client.so.0.2", "usr/lib/.*libfirn_client.a",
+                        "usr/lib/.*libfirn_client.so.0.7", "usr/lib/.*libfirn_client.a",
                         "usr/lib/.*/firn-client.pc", "etc/firn/firn.toml",
                         *[f"usr/share/doc/{name}/copyright" for name in PACKAGES]):
             assert re.search(f"(?m)^{pattern}$", files)
