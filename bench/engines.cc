@@ -149,13 +149,14 @@ class FirnEngine final : public Engine {
     }
     if (options.default_options) {
       return "default options (memory_budget_bytes=" +
-             std::to_string(Options().memory_budget_bytes) + "), with the family's codec";
+             std::to_string(Options().memory_budget_bytes) +
+             "), with durability=process and the family's codec";
     }
     return "memory_budget_bytes=" + std::to_string(Convert(options).memory_budget_bytes) +
            " (cache and three memtables), memtable_bytes=" +
            std::to_string(options.memtable_bytes) +
            ", bloom_bits_per_key=" + std::to_string(options.bloom_bits_per_key) +
-           ", sync_interval=0, compression=" + CodecName(options.compression);
+           ", durability=process, sync_interval=0, compression=" + CodecName(options.compression);
   }
   void Put(std::string_view key, std::string_view value, bool sync) override {
     const WriteOptions options{.durability = sync ? Durability::kDisk : Durability::kProcess,
@@ -214,6 +215,7 @@ class FirnEngine final : public Engine {
  private:
   static Options Convert(const EngineOptions& options) {
     Options firn;
+    firn.durability = Durability::kProcess;  // The rivals sync only the writes that ask for it.
     firn.compression = options.compression;
     if (const std::optional<Tuning>& tuning = options.tuning) {
       firn.memory_budget_bytes = tuning->memory_budget_bytes;

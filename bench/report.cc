@@ -185,7 +185,7 @@ std::vector<std::pair<std::string, std::string>> Report::Facts() const {
       {"scale", options_.scale == 1 ? "" : Rounded(options_.scale)},
       {"values", "50% compressible, unless the family has its own"},
       {"codecs", CodecVersions()},
-      {"durability", "writes survive kill -9; synced writes survive power loss"},
+      {"durability", "process: writes survive kill -9; synced writes survive power loss"},
       {kPrevious, Contains(options_.engines, kPrevious)
                       ? "the Firn in " + options_.previous + "; its figure follows each pair"
                       : ""},

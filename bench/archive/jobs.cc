@@ -24,6 +24,7 @@ using namespace std::chrono_literals;
 
 constexpr std::string_view kClockKey = "clock";  // Holds the time of the latest writes.
 constexpr auto kArchiveTimeout = 30min;
+const Options kUnsynced{.durability = Durability::kProcess};
 
 struct ArchiveJob {
   std::string directory;
@@ -38,11 +39,11 @@ struct ArchiveJob {
                             : OpenEncryptedStore(store, ReadArchiveKey(key_file).value()).value();
   }
   Database Open() const {
-    return url == "-" ? Database::Open(directory).value() : OpenWith(Store());
+    return url == "-" ? Database::Open(directory, kUnsynced).value() : OpenWith(Store());
   }
   Database OpenWith(const std::shared_ptr<ObjectStore>& store) const {
     return Database::Open(
-               directory, {}, {},
+               directory, kUnsynced, {},
                {.store = store, .local_bytes_max = local_bytes, .close_timeout = kArchiveTimeout})
         .value();
   }

@@ -37,7 +37,8 @@ class Firn:
                                            "local_bytes_max": CACHE_BYTES,
                                            "auto_compaction": JOB == "read"}
         self.database = importlib.import_module("firn").open(
-            DIRECTORY, archive=f"s3://bucket/{PREFIX}?endpoint={ENDPOINT}", **limits)
+            DIRECTORY, archive=f"s3://bucket/{PREFIX}?endpoint={ENDPOINT}",
+            durability="process", **limits)  # SlateDB's puts wait for nothing either.
 
     async def put(self, entries: Entries) -> None:
         for key, value in entries:

@@ -70,7 +70,7 @@ def embedded(tables: Tables) -> str:
 
     return markdown.table(["Firn beside", *(table.rival for table in compared)], [
         ["on disk, compacted", *map(public_space, compared)],
-        ["loading, before compaction", *speeds("load: time")],
+        ["loading unsynced, before compaction", *speeds("load: time")],
         ["cached gets", *speeds("cached: get")],
         ["cached scans", *speeds("cached: scan")],
         ["gets, with memory for a fifth of the data", *speeds("small budget: get")]])
@@ -127,7 +127,7 @@ def archive(results: Results, tables: Tables) -> str:
     gigabytes = f"{results['archive'].sizes['gigabytes']:g}"
     cold = results["archive"].runs[f"{gigabytes}GB, a tenth local"]
     sentences = [
-        f"At full speed, a put takes {median(put.firn)} µs with an archive, and "
+        f"At full speed, an unsynced put takes {median(put.firn)} µs with an archive, and "
         f"{median(put.rival)} µs without one",
         f"A destroyed machine lost at most its last {number(lost)} s of writes",
         f"A get of cold data takes {number(statistics.median(cold['cold_get_us']['firn']) / 1000)} ms "
@@ -156,7 +156,7 @@ def losses(tables: Tables) -> str:
 
 def machine(results: Results, path_to_root: str = "") -> str:
     return (f"{release_of(current(results), path_to_root)} at its default options, on "
-            f"{machine_of(current(results))}.")
+            f"{machine_of(current(results))}.\nUnsynced writes have the durability `process`.")
 
 
 def performance_blocks(results: Results, tables: Tables) -> dict[str, str]:
@@ -174,8 +174,9 @@ def performance_blocks(results: Results, tables: Tables) -> dict[str, str]:
 def readme_blocks(results: Results, tables: Tables) -> dict[str, str]:
     pods, labels = results["pods"].sizes["pods"], rivals.SECTIONS["three-nodes"].labels
     lines = [line(tables, figure) for figure in (
+        Figure("synced puts, one at a time", "engine", "put, synced to disk, µs"),
         Figure("cached gets of real records", "lz4", "cached: get"),
-        Figure("loading real records, before their compaction", "lz4", "load: time"))]
+        Figure("loading real records unsynced, before their compaction", "lz4", "load: time"))]
     lines.append(["public data sets on disk, compacted", tables["lz4"].rival,
                   public_space(tables["lz4"])])
     lines += (line(tables, figure) for figure in (

@@ -115,7 +115,9 @@ void WriteAtRate(Database& database, const Plan& plan, std::uint64_t rate, Share
 }
 
 void RunWriter(const Plan& plan, Shared& shared, const Turns& turns) {
-  Database database = Database::Open(plan.directory, {.error_if_exists = true}).value();
+  Database database =
+      Database::Open(plan.directory, {.error_if_exists = true, .durability = Durability::kProcess})
+          .value();
   Random random(1);
   for (std::uint64_t key = 0; key < plan.keys; ++key) {
     Put(database, key, random, shared);

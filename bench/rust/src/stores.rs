@@ -23,7 +23,9 @@ pub struct Firn {
 
 impl Store for Firn {
     fn open(path: &Path) -> Result<Self> {
-        let database = firn::Database::open(path)?;
+        // The rivals sync only the writes that ask for it.
+        let options = firn::Options::new().durability(firn::Durability::Process);
+        let database = firn::Database::open_with(path, &options)?;
         let synced = database.with(firn::WriteOptions::new().durability(firn::Durability::Disk));
         Ok(Self { database, synced })
     }
