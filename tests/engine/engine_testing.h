@@ -36,6 +36,7 @@ inline Options SmallOptions() {
   options.level0_bytes_max = 32 << 10;
   options.level_ratio = 3;
   options.wal_append = WalAppend::kWrite;
+  options.durability = Durability::kProcess;  // So that a test decides which writes are synced.
   return options;
 }
 

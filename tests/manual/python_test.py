@@ -60,6 +60,10 @@ def test_first_python_example_prints_its_key(web: Shell) -> None:
     assert web.follow(PYTHON, "Store and read data") == "b'user:1' b'Alice'\n"
 
 
+def test_a_loop_and_a_batch_write_their_keys(web: Shell) -> None:
+    assert web.follow(PYTHON, "Write many keys") == "200\n"
+
+
 def test_asyncio_example_counts_every_visit(web: Shell) -> None:
     assert web.follow(PYTHON, "Use Firn with asyncio") == "b'visits' b'100'\n"
 
