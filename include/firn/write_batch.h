@@ -115,7 +115,8 @@ class WriteBatch {
   std::string operations_;
   std::size_t count_ = 0;
   std::vector<Section> sections_;  // Operations before the first go to the writing handle.
-  bool meets_keyspaces_ = false;   // A key or range overlaps the keys reserved for keyspaces.
+  // A put has a lifetime, or a key or range overlaps the keys reserved for keyspaces.
+  bool needs_placement_ = false;
 };
 
 }  // namespace firn

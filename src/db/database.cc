@@ -218,6 +218,11 @@ Result<void> Database::Add(std::string_view key, std::int64_t number, const Writ
   return handle().Write(batch, options);
 }
 
+Result<std::int64_t> Database::Increment(std::string_view key, std::int64_t number,
+                                         const WriteOptions& options) {
+  return handle().Increment(key, number, options);
+}
+
 Result<void> Database::Append(std::string_view key, std::string_view bytes,
                               const WriteOptions& options) {
   WriteBatch batch;

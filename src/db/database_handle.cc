@@ -92,8 +92,9 @@ class Placement {
   void AddValue(std::string_view key, const BatchOperation& operation,
                 std::optional<std::chrono::milliseconds> lifetime) {
     if (lifetime && operation.kind == Kind::kPut) {
-      EncodePut(operations_, key, WithExpiry(EndAfter(now_, *lifetime), operation.value),
-                Kind::kPutWithExpiry);
+      EncodePutUntil(operations_, key, operation.value, EndAfter(now_, *lifetime));
+    } else if (const auto own = LifetimeOf(operation); own && operation.kind != Kind::kMerge) {
+      EncodePutUntil(operations_, key, WithoutExpiry(operation.value), EndAfter(now_, *own));
     } else if (lifetime && operation.kind == Kind::kMerge && !HasTimes(operation.value)) {
       // A transaction may read the operand before the engine stamps its write time.
       const std::string operand = WithLifetime(operation.value, *lifetime);
@@ -206,8 +207,23 @@ Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& 
     return remote_->Write(std::move(mutations), options).Wait();
   }
   CommitRequest request;
+  return WriteToEngine(batch, options, request);
+}
+
+Result<std::int64_t> DatabaseHandle::Increment(std::string_view key, std::int64_t number,
+                                               const WriteOptions& options) const {
+  FIRN_TRY(RequireEngine("an increment", "use a transaction"));
+  WriteBatch batch;
+  batch.Add(key, number);
+  CommitRequest request;
+  FIRN_TRY(WriteToEngine(batch, options, request));
+  return request.sum;
+}
+
+Result<void> DatabaseHandle::WriteToEngine(const WriteBatch& batch, const WriteOptions& options,
+                                           CommitRequest& request) const {
   request.operations = batch.encoded();
-  if (keyspace_ == nullptr && batch.sections_.empty() && !batch.meets_keyspaces_ &&
+  if (keyspace_ == nullptr && batch.sections_.empty() && !batch.needs_placement_ &&
       !options.expire_after) [[likely]] {
     return engine_->Write(request, options);
   }

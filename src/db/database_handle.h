@@ -94,6 +94,9 @@ class DatabaseHandle {
   // Writes the single operation in request.key and request.value.
   Result<void> Write(CommitRequest& request, const WriteOptions& options) const;
   Result<void> Write(const WriteBatch& batch, const WriteOptions& options) const;
+  [[gnu::visibility("hidden")]] Result<std::int64_t> Increment(std::string_view key,
+                                                               std::int64_t number,
+                                                               const WriteOptions& options) const;
   // For a cluster. They refer to the batch.
   [[gnu::visibility("hidden")]] Result<std::vector<remote::Mutation>> MutationsOf(
       const WriteBatch& batch) const;
@@ -112,6 +115,9 @@ class DatabaseHandle {
   [[gnu::visibility("hidden")]] Result<void> CheckKeyspace() const;
 
  private:
+  [[gnu::visibility("hidden")]] Result<void> WriteToEngine(const WriteBatch& batch,
+                                                           const WriteOptions& options,
+                                                           CommitRequest& request) const;
   // Calls `visit` with the operations for each keyspace of the batch, in order.
   template <typename Visit>
   Result<void> VisitSections(const WriteBatch& batch, const Visit& visit) const;

@@ -2,11 +2,11 @@
 #include "format/operand.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/printable.h"
+#include "format/addition.h"
 #include "format/keyspace.h"
 #include "format/merge_failure.h"
 
@@ -20,17 +20,10 @@ constexpr std::size_t kCombinedHeadBytes = 1 + sizeof(std::uint64_t);
 constexpr std::uint8_t kHasTimes = 0x40;
 constexpr std::size_t kTimesBytesMax = 18;
 
-// Non-numeric text counts as 0.
-std::int64_t NumberIn(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? number : 0;
-}
-
 // Wraps around.
 std::string Sum(std::string_view a, std::string_view b) {
-  return std::to_string(static_cast<std::int64_t>(static_cast<std::uint64_t>(NumberIn(a)) +
-                                                  static_cast<std::uint64_t>(NumberIn(b))));
+  return std::to_string(static_cast<std::int64_t>(static_cast<std::uint64_t>(IntegerOrZero(a)) +
+                                                  static_cast<std::uint64_t>(IntegerOrZero(b))));
 }
 
 std::uint8_t FlagsOf(std::string_view operand) {

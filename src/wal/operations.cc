@@ -14,6 +14,9 @@ namespace firn {
 
 namespace {
 
+// Marks the time of a kPutWithExpiry as a lifetime. No time that a batch is given has this bit.
+constexpr std::uint64_t kLifetimeBit = std::uint64_t{1} << 63;
+
 Error Damaged(const std::string& reason) {
   return {ErrorCode::kCorruption, std::string("operation: ").append(reason)};
 }
@@ -107,12 +110,43 @@ void EncodePut(std::string& out, std::string_view key, std::string_view value, K
   out.append(std::string_view(head.data(), end)).append(key).append(value);
 }
 
+void EncodePutUntil(std::string& out, std::string_view key, std::string_view value,
+                    UnixTime expires) {
+  if (expires == UnixTime::max()) {
+    EncodePut(out, key, value);
+  } else {
+    EncodePut(out, key, WithExpiry(expires, value), Kind::kPutWithExpiry);
+  }
+}
+
+void EncodePutWithLifetime(std::string& out, std::string_view key, std::string_view value,
+                           std::chrono::milliseconds lifetime) {
+  const auto count = static_cast<std::uint64_t>(std::max<std::int64_t>(lifetime.count(), 0));
+  EncodePut(out, key, WithExpiry(UnixTime(count | kLifetimeBit), value), Kind::kPutWithExpiry);
+}
+
+std::optional<std::chrono::milliseconds> LifetimeOf(const BatchOperation& operation) {
+  if (operation.kind != Kind::kPutWithExpiry) {
+    return operation.kind == Kind::kMerge ? LifetimeOf(operation.value) : std::nullopt;
+  }
+  const auto stored = static_cast<std::uint64_t>(ExpiryOf(operation.value).count());
+  return (stored & kLifetimeBit) != 0 ? std::optional(UnixTime(stored & ~kLifetimeBit))
+                                      : std::nullopt;
+}
+
 std::string WithWriteTimes(std::string_view operations, UnixTime now) {
   return WithValues(operations, [now](const BatchOperation& operation, std::string& out) {
     if (operation.kind != Kind::kMerge) {
       return false;
     }
-    EncodePut(out, operation.key, WithWriteTime(operation.value, now), Kind::kMerge);
+    const std::optional<std::chrono::milliseconds> lifetime = LifetimeOf(operation.value);
+    std::string permanent;
+    if (lifetime && EndAfter(now, *lifetime) == UnixTime::max()) {
+      const PlainOperand plain = WithoutTimes(operation.value);
+      permanent = EncodeOperand(plain.kind, plain.bytes);
+    }
+    EncodePut(out, operation.key,
+              WithWriteTime(permanent.empty() ? operation.value : permanent, now), Kind::kMerge);
     return true;
   });
 }
@@ -127,8 +161,7 @@ std::string WithLifetimes(std::string_view operations, UnixTime now,
     const bool expires = operation.kind == Kind::kPutWithExpiry;
     if (expires || operation.kind == Kind::kPut) {
       const std::string_view value = expires ? WithoutExpiry(operation.value) : operation.value;
-      EncodePut(out, operation.key, WithExpiry(EndAfter(now, lifetime), value),
-                Kind::kPutWithExpiry);
+      EncodePutUntil(out, operation.key, value, EndAfter(now, lifetime));
       return true;
     }
     return false;

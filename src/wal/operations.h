@@ -5,6 +5,7 @@
 // operations within the engine's limits, or an error. Stateless and thread-safe.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -38,7 +39,11 @@ struct BatchOperation {
 // Encodes a put, or any other `kind` that carries a value.
 void EncodePut(std::string& out, std::string_view key, std::string_view value,
                Kind kind = Kind::kPut);
-// Copies a valid batch, setting the write time of its merge operands to `now`.
+// Encodes a put whose value expires at this time. With UnixTime::max(), it is a plain put.
+void EncodePutUntil(std::string& out, std::string_view key, std::string_view value,
+                    UnixTime expires);
+// Copies a valid batch, setting the write time of its merge operands to `now`. An operand loses a
+// lifetime that would never end.
 std::string WithWriteTimes(std::string_view operations, UnixTime now);
 // Copies a valid batch, making its values expire `lifetime` after `now`. Overrides any expiry.
 std::string WithLifetimes(std::string_view operations, UnixTime now,
@@ -69,6 +74,14 @@ inline char* StoreOperationHead(char* out, const BatchOperation& operation) {
   out = StoreVarint(out, operation.key.size());
   return operation.kind == Kind::kDelete ? out : StoreVarint(out, operation.value.size());
 }
+
+// In a WriteBatch, a kPutWithExpiry may carry a lifetime in place of its time. Only LifetimeOf can
+// tell them apart, and the lifetime becomes a time before the operation is logged or sent.
+void EncodePutWithLifetime(std::string& out, std::string_view key, std::string_view value,
+                           std::chrono::milliseconds lifetime);
+// Returns the lifetime, at least 0 and perhaps kNeverExpires, that a call ending in WithExpiry has
+// given an operation of a WriteBatch. Not for a stored operation.
+std::optional<std::chrono::milliseconds> LifetimeOf(const BatchOperation& operation);
 
 // Converts an operation to its public form, without a keyspace.
 BatchEntry EntryOf(const BatchOperation& operation);

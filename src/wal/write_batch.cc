@@ -38,7 +38,9 @@ BatchEntry EntryOf(const BatchOperation& operation) {
       entry.value = {};
       break;
     case Kind::kPutWithExpiry:
-      entry.expires = TimePointOf(ExpiryOf(operation.value));
+      // A stored time is unsigned, so one that reads as negative is the far future.
+      entry.expires = TimePointOf(
+          ExpiryOf(operation.value) < UnixTime{0} ? UnixTime::max() : ExpiryOf(operation.value));
       entry.value = WithoutExpiry(operation.value);
       break;
     case Kind::kMerge: {
@@ -70,7 +72,7 @@ void WriteBatch::Delete(std::string_view key) {
 }
 
 void WriteBatch::DeleteRange(std::string_view lower, std::optional<std::string_view> upper) {
-  meets_keyspaces_ = meets_keyspaces_ || !upper || *upper > kKeyspaceMark;
+  needs_placement_ = needs_placement_ || !upper || *upper > kKeyspaceMark;
   EncodeRangeDelete(operations_, lower, upper);
   ++count_;
 }
@@ -89,6 +91,13 @@ void WriteBatch::Add(std::string_view key, std::int64_t number) {
 void WriteBatch::Append(std::string_view key, std::string_view bytes) {
   NoteKey(key);
   EncodePut(operations_, key, EncodeOperand(OperandKind::kAppend, bytes), Kind::kMerge);
+}
+
+void WriteBatch::PutWithExpiry(std::string_view key, std::string_view value,
+                               std::chrono::milliseconds expire_after) {
+  NoteKey(key);
+  needs_placement_ = true;
+  EncodePutWithLifetime(operations_, key, value, expire_after);
 }
 
 void WriteBatch::MergeWithExpiry(std::string_view key, std::string_view operand,
@@ -113,7 +122,7 @@ void WriteBatch::AppendWithExpiry(std::string_view key, std::string_view bytes,
 }
 
 void WriteBatch::NoteKey(std::string_view key) {
-  meets_keyspaces_ = meets_keyspaces_ || IsKeyspaceKey(key);
+  needs_placement_ = needs_placement_ || IsKeyspaceKey(key);
   ++count_;
 }
 
@@ -130,7 +139,7 @@ void WriteBatch::Append(const WriteBatch& other) {
   }
   operations_.append(other.operations_);
   count_ += other.count_;
-  meets_keyspaces_ = meets_keyspaces_ || other.meets_keyspaces_;
+  needs_placement_ = needs_placement_ || other.needs_placement_;
 }
 
 void WriteBatch::ForEach(const std::function<void(const BatchEntry&)>& visit) const {
@@ -144,7 +153,12 @@ void WriteBatch::ForEach(const std::function<void(const BatchEntry&)>& visit) co
         keyspace = next->keyspace != nullptr ? std::string_view(next->keyspace->name) : "";
       }
     }
-    BatchEntry entry = EntryOf(DecodeOperation(rest).value());  // Our own encoding is valid.
+    const BatchOperation operation = DecodeOperation(rest).value();  // Our own encoding is valid.
+    BatchEntry entry = EntryOf(operation);
+    entry.expire_after = LifetimeOf(operation);
+    if (entry.expire_after) {
+      entry.expires.reset();
+    }
     entry.keyspace = keyspace;
     visit(entry);
   }
@@ -154,7 +168,7 @@ void WriteBatch::Clear() {
   operations_.clear();
   sections_.clear();
   count_ = 0;
-  meets_keyspaces_ = false;
+  needs_placement_ = false;
 }
 
 }  // namespace firn

@@ -57,6 +57,7 @@ struct CommitRequest {
   // Set by the leader.
   Result<void> result;
   std::uint64_t visible_sequence = 0;  // The write is visible from this sequence; 0: already is.
+  std::int64_t sum = 0;                // Of its last add, unless it is replayed.
   bool must_retry = false;             // Not written: the memtable is full, or writes are paused.
   bool is_held_back = false;           // Not written: the writer must pass the WriteGate.
 
