@@ -64,6 +64,7 @@ enum class Cause : std::uint8_t {
   kMembershipRefused,
   kNotRun,
   kIdOfOtherCommits,
+  kInvalidAdd,
 };
 
 enum class Effect : std::uint8_t { kUnspecified, kPossiblyApplied, kNotApplied, kNeverApplied };
@@ -123,6 +124,7 @@ inline constexpr CauseRow kCauses[] = {
     {"CAUSE_MEMBERSHIP_REFUSED", ErrorCode::kInvalidArgument},
     {"CAUSE_NOT_RUN", ErrorCode::kUnavailable},
     {"CAUSE_ID_OF_OTHER_COMMITS", ErrorCode::kUnknownOutcome},
+    {"CAUSE_INVALID_ADD", ErrorCode::kInvalidArgument},
 };
 
 // In the order of Effect.

@@ -8,7 +8,7 @@
 
 namespace firn::simulation {
 
-class SimulatedConnection::CommitCall final : public SimulatedCall<std::uint64_t> {
+class SimulatedConnection::CommitCall final : public SimulatedCall<remote::CommitResponse> {
  public:
   CommitCall(SimulatedConnection& connection, const remote::CommitRequest& request,
              Callback callback)
@@ -28,7 +28,7 @@ class SimulatedConnection::CommitCall final : public SimulatedCall<std::uint64_t
       link().unsettled_commits += sent_->outcome ? 0 : 1;
       End(Error{ErrorCode::kUnknownOutcome, "the response is lost"});
     } else if (sent_->outcome && sent_->outcome->code == Outcome::Code::kApplied) {
-      End(sent_->outcome->revision);
+      End(remote::CommitResponse{.revision = sent_->outcome->revision});
     } else if (sent_->outcome) {
       const bool conflicts = sent_->outcome->code == Outcome::Code::kConditionFailed;
       End(Error{conflicts ? ErrorCode::kConflict : ErrorCode::kUnavailable,

@@ -49,7 +49,7 @@ class SimulatedConnection final : public remote::Connection {
   void Close() override {}
 
   Result<remote::ReadResponse> Read(const remote::ReadRequest&) override { return Blocks(); }
-  Result<std::uint64_t> Commit(const remote::CommitRequest&) override { return Blocks(); }
+  Result<remote::CommitResponse> Commit(const remote::CommitRequest&) override { return Blocks(); }
   Result<WriteOutcome> Settle(std::string_view) override { return Blocks(); }
   Result<remote::ChangePage> Changes(const remote::ChangePosition&) override { return Blocks(); }
   Result<remote::KeyspaceInfo> OpenKeyspace(std::string_view, bool,

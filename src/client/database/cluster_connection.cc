@@ -48,7 +48,7 @@ class ClusterConnection final : public remote::Connection {
     return AwaitRead(std::move(link), request);
   }
 
-  Result<std::uint64_t> Commit(const remote::CommitRequest& request) override {
+  Result<remote::CommitResponse> Commit(const remote::CommitRequest& request) override {
     FIRN_TRY_ASSIGN(SharedLink link, GetLink());
     return AwaitCommit(std::move(link), request);
   }

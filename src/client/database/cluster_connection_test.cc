@@ -108,7 +108,7 @@ class ClusterConnectionTest : public ::testing::Test {
   Result<remote::ReadResponse> Read(const Snapshot& snapshot = nullptr) {
     return connection_->Read({.snapshot = snapshot.get()});
   }
-  Result<std::uint64_t> Write(const Snapshot& snapshot = nullptr) {
+  Result<remote::CommitResponse> Write(const Snapshot& snapshot = nullptr) {
     return connection_->Commit(
         {.mutations = {{.key = "k"}}, .snapshot = snapshot.get(), .releases_snapshot = true});
   }
@@ -192,7 +192,7 @@ TEST_F(ClusterConnectionTest, RefusesAReplacementOnlyIfBothOriginsAreKnownAndDif
       faults_["b:1"] = {Unreachable()};
       clusters_["a:1"] = 2;
       foreign_origin_ = foreign;
-      const Result<std::uint64_t> written = Write();
+      const Result<remote::CommitResponse> written = Write();
       ASSERT_EQ(written.has_value(), own != 5 || foreign != 6) << own << " " << foreign;
       if (!written) {
         EXPECT_EQ(written.error().code, ErrorCode::kUnavailable);

@@ -264,7 +264,7 @@ Result<void> CheckCommitRequest(const remote::CommitRequest& request) {
   return {};
 }
 
-class CommitInFlight final : public PendingOperation<std::uint64_t> {
+class CommitInFlight final : public PendingOperation<remote::CommitResponse> {
  public:
   // A commit without mutations needs no session, so it stays out of calls that have one.
   CommitInFlight(SharedLink shared, const remote::CommitRequest& request)
@@ -283,11 +283,11 @@ class CommitInFlight final : public PendingOperation<std::uint64_t> {
   }
   ~CommitInFlight() override { CancelAndWait(); }
 
-  Result<std::uint64_t> Take() override {
+  Result<remote::CommitResponse> Take() override {
     if (!answer()) {
       return answer().error();
     }
-    return DecodeCommitRevision(answer()->response);
+    return DecodeCommitResponse(answer()->response);
   }
 
  private:
@@ -315,7 +315,7 @@ Result<remote::ReadResponse> AwaitRead(SharedLink link, const remote::ReadReques
   return std::make_unique<ReadInFlight>(std::move(link), request)->SubmitAndWait();
 }
 
-Result<std::uint64_t> AwaitCommit(SharedLink link, const remote::CommitRequest& request) {
+Result<remote::CommitResponse> AwaitCommit(SharedLink link, const remote::CommitRequest& request) {
   FIRN_TRY(CheckCommitRequest(request));
   return std::make_unique<CommitInFlight>(std::move(link), request)->SubmitAndWait();
 }

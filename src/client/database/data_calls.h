@@ -16,7 +16,7 @@ namespace firn::client {
 Result<SharedLink> LinkOfSnapshot(const remote::ServerSnapshot& snapshot);
 
 Result<remote::ReadResponse> AwaitRead(SharedLink link, const remote::ReadRequest& request);
-Result<std::uint64_t> AwaitCommit(SharedLink link, const remote::CommitRequest& request);
+Result<remote::CommitResponse> AwaitCommit(SharedLink link, const remote::CommitRequest& request);
 std::unique_ptr<remote::PendingRead> SubmitRead(SharedLink link, const remote::ReadRequest& request,
                                                 remote::PendingRead::Callback callback);
 Result<std::unique_ptr<remote::PendingCommit>> SubmitCommit(

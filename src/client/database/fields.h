@@ -51,10 +51,10 @@ inline constexpr unsigned kResults = 1, kPoint = 2, kSnapshot = 4, kSnapshotTime
 }
 namespace mutation {
 inline constexpr unsigned kKeyspace = 1, kPut = 2, kDelete = 3, kDeleteRange = 4, kAdd = 5,
-                          kAppend = 6, kExpireAfter = 7, kExpiresAt = 8;
+                          kAppend = 6, kExpireAfter = 7, kExpiresAt = 8, kNeverExpires = 9;
 }
 namespace operation {
-inline constexpr unsigned kKey = 1, kValue = 2, kDelta = 2;
+inline constexpr unsigned kKey = 1, kValue = 2, kDelta = 2, kReturnSum = 3;
 }
 namespace request_id {
 inline constexpr unsigned kSession = 1, kSequence = 2;
@@ -63,7 +63,7 @@ namespace commit_request {
 inline constexpr unsigned kReadSets = 1, kMutations = 2, kHoldId = 5, kReleaseSnapshots = 6;
 }
 namespace commit_response {
-inline constexpr unsigned kRevision = 1;
+inline constexpr unsigned kRevision = 1, kSums = 2;
 }
 namespace exchange_request {
 inline constexpr unsigned kReads = 1, kCommits = 2;

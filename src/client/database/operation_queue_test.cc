@@ -82,9 +82,9 @@ class OperationQueueTest : public ::testing::Test {
     Submitted& own = submitted_.emplace_back(Submitted{.key = key});
     own.commit.mutations = {{.key = own.key}};
     const auto done = [&own](remote::PendingCommit& pending) {
-      const Result<std::uint64_t> revision = pending.Take();
-      own.outcome = revision ? std::to_string(*revision) : Describe(revision.error());
-      own.write_id = revision ? "" : WriteIdOf(revision.error());
+      const Result<remote::CommitResponse> response = pending.Take();
+      own.outcome = response ? std::to_string(response->revision) : Describe(response.error());
+      own.write_id = response ? "" : WriteIdOf(response.error());
     };
     own.pending_commit = connection_->StartCommit(own.commit, done).value();
     own.pending_commit->Send();
@@ -221,7 +221,7 @@ TEST_F(OperationQueueTest, WhatIsQueuedLeavesInOneCallWithoutATimer) {
   Put("b");
   Get("c");
   Put("dd");
-  EXPECT_EQ(connection_->Commit({.mutations = {{.key = "eee"}}}).value(), 3U);
+  EXPECT_EQ(connection_->Commit({.mutations = {{.key = "eee"}}}).value().revision, 3U);
   EXPECT_EQ(OutcomesAfter(0ms), (Words{"a", "1", "c", "2"}));
   EXPECT_EQ(Calls(), (Counts{{"Exchange", 1}}));
   EXPECT_EQ(cluster_->alarms, 0);

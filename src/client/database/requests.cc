@@ -97,6 +97,7 @@ void AddKeyOperation(Writer& parent, unsigned field, const remote::Mutation& mut
   AddBytes(message, fields::operation::kKey, mutation.key);
   if (field == fields::mutation::kAdd) {
     message.add_sint64(fields::operation::kDelta, mutation.delta);
+    AddUnlessZero(message, fields::operation::kReturnSum, mutation.returns_sum);
   } else if (field != fields::mutation::kDelete) {
     AddBytes(message, fields::operation::kValue, mutation.value);
   }
@@ -119,6 +120,7 @@ void AddMutation(Writer& request, const remote::Mutation& mutation) {
   }
   AddUnlessZero(message, field::kExpireAfter, mutation.expire_after_ms);
   AddUnlessZero(message, field::kExpiresAt, mutation.expires_at_ms);
+  AddUnlessZero(message, field::kNeverExpires, mutation.never_expires);
 }
 
 // Nested writers finish their messages when they are destroyed, before the bytes are returned.

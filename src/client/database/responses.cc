@@ -168,6 +168,7 @@ void ParseMutation(pbf_reader message, remote::Mutation& mutation) {
         break;
       case Varint(field::kExpireAfter): mutation.expire_after_ms = message.get_uint64(); break;
       case Varint(field::kExpiresAt): mutation.expires_at_ms = message.get_uint64(); break;
+      case Varint(field::kNeverExpires): mutation.never_expires = GetFlag(message); break;
       default: message.skip();
     }
   }
@@ -306,12 +307,23 @@ DecodedStatus ParseStatus(pbf_reader message) {
   return status;
 }
 
-std::uint64_t ParseCommitRevision(pbf_reader message) {
-  std::uint64_t revision = 0;
-  while (message.next(fields::commit_response::kRevision, protozero::pbf_wire_type::varint)) {
-    revision = message.get_uint64();
+// A proxy may send the sums packed or not.
+remote::CommitResponse ParseCommitResponse(pbf_reader message) {
+  namespace field = fields::commit_response;
+  remote::CommitResponse response;
+  while (message.next()) {
+    switch (message.tag_and_type()) {
+      case Varint(field::kRevision): response.revision = message.get_uint64(); break;
+      case Varint(field::kSums): response.sum = message.get_sint64(); break;
+      case Delimited(field::kSums):
+        for (const std::int64_t sum : message.get_packed_sint64()) {
+          response.sum = sum;
+        }
+        break;
+      default: message.skip();
+    }
   }
-  return revision;
+  return response;
 }
 
 std::string_view ParseLogin(pbf_reader message) {
@@ -375,8 +387,8 @@ Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest
   return read;
 }
 
-std::uint64_t DecodeCommitRevision(std::string_view bytes) {
-  return ParseResponse(bytes, ParseCommitRevision).value_or(0);
+remote::CommitResponse DecodeCommitResponse(std::string_view bytes) {
+  return ParseResponse(bytes, ParseCommitResponse).value_or(remote::CommitResponse());
 }
 
 Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t after_revision) {

@@ -27,8 +27,8 @@ struct DecodedRead {
 };
 Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest& request);
 
-// Returns 0 for a malformed response. An error would tell the caller that nothing was written.
-std::uint64_t DecodeCommitRevision(std::string_view bytes);
+// It is empty if it is malformed. An error would tell the caller that nothing was written.
+remote::CommitResponse DecodeCommitResponse(std::string_view bytes);
 
 // Leaves the page's buffer unset. An operation of a newer release is kUnsupported.
 Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t after_revision);

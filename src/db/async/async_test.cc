@@ -435,7 +435,7 @@ class SlowConnection final : public remote::ScriptedConnection {
   }
   Result<std::unique_ptr<remote::PendingCommit>> StartCommit(
       const remote::CommitRequest& request, remote::PendingCommit::Callback callback) override {
-    return Start<std::uint64_t>([this, &request] { return Commit(request); }, callback);
+    return Start<remote::CommitResponse>([this, &request] { return Commit(request); }, callback);
   }
 
   // Answers all that were sent, and returns their number.

@@ -54,6 +54,8 @@ struct Mutation {
   // At most one is set. Otherwise the keyspace's lifetime applies.
   std::uint64_t expire_after_ms = 0;
   std::uint64_t expires_at_ms = 0;
+  bool never_expires = false;
+  bool returns_sum = false;  // For one kAdd of a commit.
 };
 
 struct ChangeRecord {
@@ -152,6 +154,12 @@ struct CommitRequest {
   bool releases_snapshot = false;      // Nothing reads from it afterwards.
 };
 
+// A malformed response leaves both fields unset, because the commit has succeeded nevertheless.
+struct CommitResponse {
+  std::uint64_t revision = 0;  // Of its last mutation, or the current one if it has none.
+  std::optional<std::int64_t> sum{};
+};
+
 // The pages that members push, in order. It moves to another member by itself. It keeps few pages
 // that have not been taken, and the member then waits. Nothing here blocks. The first Take starts
 // it.
@@ -211,7 +219,7 @@ class Pending {
   virtual Result<T> Await() = 0;
 };
 using PendingRead = Pending<ReadResponse>;
-using PendingCommit = Pending<std::uint64_t>;
+using PendingCommit = Pending<CommitResponse>;
 
 // Thread-safe. Calls block, and retry on other members until their deadline. Errors:
 //   kUnavailable     nothing was written
@@ -227,10 +235,8 @@ class Connection {
   virtual UrlSettings url_settings() const = 0;
 
   virtual Result<ReadResponse> Read(const ReadRequest& request) = 0;
-  // Applies the request at most once. Returns the revision of the commit's last mutation, or the
-  // current revision if there is no mutation. The revision is 0 if the response is malformed,
-  // because the commit has succeeded nevertheless.
-  virtual Result<std::uint64_t> Commit(const CommitRequest& request) = 0;
+  // Applies the request at most once.
+  virtual Result<CommitResponse> Commit(const CommitRequest& request) = 0;
   // These two do not block. Operations that are in flight together may run in any order. If the
   // start fails, nothing was sent, and the callback does not run.
   virtual Result<std::unique_ptr<PendingRead>> StartRead(const ReadRequest& request,
@@ -272,7 +278,7 @@ using Connector = Result<std::shared_ptr<Connection>> (*)(std::string_view url,
 
 // Changes with every edit of this file after a release, so that two libraries from different
 // releases refuse each other.
-inline constexpr int kConnectionVersion = 3;
+inline constexpr int kConnectionVersion = 4;
 
 // libfirn_client calls this when it is loaded.
 [[gnu::visibility("default")]] void RegisterConnector(int version, Connector connector);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A Connection to a map in memory, which records what it is asked. It has one keyspace and applies
-// only puts. tests/database runs the model against real members.
+// only puts and increments. tests/database runs the model against real members.
 #pragma once
 
 #include <algorithm>
@@ -46,7 +46,7 @@ class ScriptedConnection : public Connection {
     return response;
   }
 
-  Result<std::uint64_t> Commit(const CommitRequest& request) override {
+  Result<CommitResponse> Commit(const CommitRequest& request) override {
     delayed_writes += request.snapshot == nullptr && !held.empty() ? 1 : 0;
     checked.clear();
     for (const Check& check : request.checks) {
@@ -56,10 +56,15 @@ class ScriptedConnection : public Connection {
       --commit_failures;
       return Error{commit_error, "scripted"};
     }
+    CommitResponse response{.revision = revision += request.mutations.size()};
     for (const Mutation& mutation : request.mutations) {
-      rows[std::string(mutation.key)] = mutation.value;
+      std::string& row = rows[std::string(mutation.key)];
+      if (mutation.returns_sum) {
+        response.sum = (row.empty() ? 0 : std::stoll(row)) + mutation.delta;
+      }
+      row = mutation.returns_sum ? std::to_string(response.sum.value_or(0)) : mutation.value;
     }
-    return revision += request.mutations.size();
+    return response;
   }
 
   Result<std::unique_ptr<PendingRead>> StartRead(const ReadRequest& request,
@@ -68,7 +73,7 @@ class ScriptedConnection : public Connection {
   }
   Result<std::unique_ptr<PendingCommit>> StartCommit(const CommitRequest& request,
                                                      PendingCommit::Callback callback) override {
-    return Ended<std::uint64_t>::Report(Commit(request), callback);
+    return Ended<CommitResponse>::Report(Commit(request), callback);
   }
 
   std::uint64_t CountTransferSteps() override { return 0; }

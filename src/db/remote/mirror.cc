@@ -158,18 +158,18 @@ void Mirror::TakeAnswer(const CallStart& start, const ReadResponse& response) {
 // A commit follows all that the copy had at its start. Any other revision is from a malformed
 // response, or from a restored cluster.
 void Mirror::NoteCommit(const CallStart& start, const CommitRequest& request,
-                        const Result<std::uint64_t>& revision) {
+                        const Result<CommitResponse>& response) {
   if (request.mutations.empty() ||
-      (!revision && revision.error().code != ErrorCode::kUnknownOutcome)) {
+      (!response && response.error().code != ErrorCode::kUnknownOutcome)) {
     return;
   }
   const MutexLock lock(mutex_);
-  if (!revision || !IsOfThisCopy(start) || *revision <= start.position.revision) {
+  if (!response || !IsOfThisCopy(start) || response->revision <= start.position.revision) {
     return Doubt();
   }
-  RaiseSeenRevision(*revision);
-  if (*revision > copy_->point().revision) {
-    NoteUnseenWrites(request, *revision);
+  RaiseSeenRevision(response->revision);
+  if (response->revision > copy_->point().revision) {
+    NoteUnseenWrites(request, response->revision);
   }
 }
 

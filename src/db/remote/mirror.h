@@ -70,7 +70,7 @@ class Mirror {
   void NoteRead(const CallStart& start, bool has_asked, const ReadResponse& response)
       FIRN_EXCLUDES(mutex_);
   void NoteCommit(const CallStart& start, const CommitRequest& request,
-                  const Result<std::uint64_t>& revision) FIRN_EXCLUDES(mutex_);
+                  const Result<CommitResponse>& response) FIRN_EXCLUDES(mutex_);
   void NoteChangesRead(const ChangePage& page) FIRN_EXCLUDES(mutex_);
   // The handle may know of a write whose revision it does not know. Reads go to the cluster until a
   // read that begins after this call has confirmed the copy.

@@ -25,8 +25,10 @@ void SetLifetime(Mutation& mutation, std::optional<std::chrono::milliseconds> li
     return;
   }
   const bool has_expired = mutation.kind == kPut && lifetime->count() <= 0;
+  mutation.never_expires = *lifetime == kNeverExpires;
   mutation.expires_at_ms = has_expired ? 1 : 0;
-  mutation.expire_after_ms = has_expired ? 0 : PositiveMilliseconds(*lifetime);
+  mutation.expire_after_ms =
+      has_expired || mutation.never_expires ? 0 : PositiveMilliseconds(*lifetime);
 }
 
 Mutation MutationOf(const BatchOperation& operation, const KeyspaceId& keyspace) {

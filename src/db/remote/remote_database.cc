@@ -25,6 +25,16 @@ Result<T> WithAdviceAfterDrop(Result<T> result) {
                    "undo': open the keyspace or its URL again"};
 }
 
+// A member of release 0.6.0 can only say that it does not know a field.
+Error WithAdviceForIncrement(Error error) {
+  if (error.code == ErrorCode::kUnsupported) {
+    error.context +=
+        "; until every member is upgraded, replace the increment by an add and a get in a "
+        "transaction";
+  }
+  return error;
+}
+
 // A blocking caller waits in the connection, which then needs no other thread.
 template <typename T, typename Request>
 Task<T> CallOn(Connection& connection, Result<T> (Connection::*blocking)(const Request&),
@@ -171,20 +181,40 @@ Task<ReadResponse> RemoteDatabase::Read(const ReadRequest& request,
 Task<void> RemoteDatabase::Write(std::vector<Mutation> mutations, WriteOptions options) const {
   FIRN_CO_TRY(ApplyWriteOptions(options, mutations));
   const CommitRequest request{.mutations = std::move(mutations)};
-  co_return co_await Commit(request);
+  FIRN_CO_TRY(co_await Commit(request));
+  co_return {};
 }
 
-Task<void> RemoteDatabase::Commit(const CommitRequest& request) const {
+Task<std::int64_t> RemoteDatabase::Increment(KeyspaceId keyspace, std::string_view key,
+                                             std::int64_t number, WriteOptions options) const {
+  CommitRequest request;
+  request.mutations.push_back({.keyspace = keyspace,
+                               .kind = BatchEntry::Kind::kAdd,
+                               .key = key,
+                               .delta = number,
+                               .returns_sum = true});
+  FIRN_CO_TRY(ApplyWriteOptions(options, request.mutations));
+  const Result<CommitResponse> response = co_await Commit(request);
+  if (!response) {
+    co_return WithAdviceForIncrement(response.error());
+  }
+  if (!response->sum) {
+    co_return Error{ErrorCode::kCorruption,
+                    "malformed response: the increment was applied, but its sum is missing; check "
+                    "the member, and any proxy in front of it"};
+  }
+  co_return *response->sum;
+}
+
+Task<CommitResponse> RemoteDatabase::Commit(const CommitRequest& request) const {
   FIRN_CO_TRY(CheckWritable());
   Hold::MakeWayFor(request);
   const CallStart start = mirror_ != nullptr ? mirror()->BeginCall() : CallStart();
-  const Result<std::uint64_t> revision =
-      co_await CallOn(connection(), &Connection::Commit, request);
+  Result<CommitResponse> response = co_await CallOn(connection(), &Connection::Commit, request);
   if (Mirror* const own = mirror()) {
-    own->NoteCommit(start, request, revision);
+    own->NoteCommit(start, request, response);
   }
-  FIRN_CO_TRY(revision);
-  co_return {};
+  co_return response;
 }
 
 }  // namespace firn::remote

@@ -64,7 +64,10 @@ class RemoteDatabase {
   Task<ReadResponse> Read(const ReadRequest& request,
                           InFlight<ReadResponse>* early = nullptr) const;
   Task<void> Write(std::vector<Mutation> mutations, WriteOptions options) const;
-  Task<void> Commit(const CommitRequest& request) const;
+  // Returns the sum. The keyspace's name and the key must outlive the task.
+  Task<std::int64_t> Increment(KeyspaceId keyspace, std::string_view key, std::int64_t number,
+                               WriteOptions options) const;
+  Task<CommitResponse> Commit(const CommitRequest& request) const;
   Result<WriteOutcome> Settle(std::string_view write_id) const;
   // The next read sees every write that was acknowledged before this call.
   void CatchUp() const;

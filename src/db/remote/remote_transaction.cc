@@ -183,7 +183,8 @@ Task<void> RemoteTransaction::SendCommit(WriteOptions options) {
                               .snapshot = view_->snapshot(),
                               .releases_snapshot = view_.use_count() == 1};
   has_sent_commit_ = true;
-  Result<void> committed = co_await view_->database().Commit(request);
+  const Result<CommitResponse> response = co_await view_->database().Commit(request);
+  Result<void> committed = response ? Result<void>() : response.error();
   if (!committed && committed.error().code == ErrorCode::kNotFound) {
     committed = co_await ExplainDrop(committed.error());
   }
