@@ -13,6 +13,7 @@
 #include "net/tls/tls_context.h"
 #include "replica/node/node_directory.h"
 #include "replica/replica.h"
+#include "replica/types/member_addresses.h"
 
 namespace firn::cluster {
 
@@ -213,7 +214,17 @@ Result<PeerReply> NodeMembership::CallPort(const Call& call) {
 }
 
 void NodeMembership::Send(const Call& call, std::function<void(Result<PeerReply>)> done) {
-  calls_.Submit([this, call, done = std::move(done)] { done(CallPort(call)); });
+  calls_.Submit([this, call, is_starting = replica_ == nullptr, done = std::move(done)] {
+    Result<PeerReply> reply = CallPort(call);
+    // A member of 0.6.0 reports its archive key only on the client port.
+    if (is_starting && call.port == Port::kPeer && reply && reply->cluster != 0 &&
+        reply->supported_level < kClusterLevel && reply->members.contains(reply->node)) {
+      const Result<PeerReply> status =
+          CallPort({Port::kClient, SplitAddresses(reply->members.at(reply->node).client_address)});
+      reply->has_archive_key = status && status->has_archive_key;
+    }
+    done(std::move(reply));
+  });
 }
 
 Result<void> NodeMembership::OpenPort(const action::OpenPort& port) {

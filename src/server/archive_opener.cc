@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "archive/encryption/encrypted_store.h"
+#include "archive/format/encryption_mark.h"
 #include "archive/s3/bucket_store.h"
 #include "archive/s3/settings.h"
 #include "archive/s3/store_url.h"
@@ -184,6 +185,10 @@ Result<void> AddArchive(const CheckedArchive& checked, const Identity& identity,
   FIRN_TRY_ASSIGN(
       const auto probe,
       OpenMemberArchive(checked, folder, {.timeout = kArchiveCheckTimeout, .max_attempts = 1}));
+  if (config.archive.key_file.empty() && !HasArchivedTo(*probe, setup) &&
+      NeedsPlaintextWarning(*setup.environment.files, config.data)) {
+    return InvalidConfig("archive: " + PlaintextRefusal(config.data).context);
+  }
   // This catches a mistake in a new setting. The archiver reports any other fault, and none should
   // keep the member down.
   if (const Result<void> fit = HasArchivedTo(*probe, setup) ? Result<void>() : probe->Check();

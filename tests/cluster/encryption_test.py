@@ -178,6 +178,18 @@ def test_a_founder_without_the_key_uploads_nothing(keys, tmp_path, has_peer_urls
     assert not list(tmp_path.glob("elsewhere/*/*"))
 
 
+def test_a_node_that_waits_for_another_cluster_passes_no_mark_on(keys, tmp_path):
+    waiting_at = free_address()
+    with (Member(tmp_path / "first") as first, Member(tmp_path / "joiner") as joiner,
+          Member(tmp_path / "other", tmp_path / "archive", archive_key_file=keys[0]) as other):
+        other.serve(other.settings | {"listen": waiting_at, "bootstrap": "majority",
+                                      "join": f"{waiting_at},{free_address()}"})
+        until(lambda: "not in a cluster yet" in try_run(
+            "status", "--endpoints", waiting_at, "--json").stdout, "the waiting node", other)
+        joiner.start(join=f"{waiting_at},{first.start().addresses['client']}")
+        assert not (joiner.data / "ARCHIVE-ENCRYPTED").exists()
+
+
 def test_members_that_are_older_than_the_key_get_the_mark(keys, tmp_path):
     with Member(tmp_path / "first") as first, Member(tmp_path / "second") as second:
         second.start(join=first.start().addresses["client"])

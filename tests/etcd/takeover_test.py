@@ -297,6 +297,21 @@ def test_a_member_that_was_stopped_first_does_not_decide(site: Site,
     assert c.firn().ready().keys() == a.keys()
 
 
+def test_a_founder_without_the_others_archive_key_uploads_nothing(site: Site,
+                                                                  tmp_path: pathlib.Path) -> None:
+    a, b, c = hosts = site.cluster("abc")
+    start_etcd(hosts)
+    a.stop()
+    until(lambda: b.try_ctl("put", "late", "v").returncode == 0, "a leader", b)
+    stop([b, c])
+    (tmp_path / "key").write_text(os.urandom(32).hex())
+    a.firn(f"--firn-archive={tmp_path}/archive",
+           f"--firn-archive-key-file={tmp_path}/key").await_log("not in a cluster yet")
+    said = b.refusal(f"--firn-archive={tmp_path}/plain")
+    assert "copying etcd's data" in said and "no key was given" in said
+    assert not list(tmp_path.glob("plain/*/*"))
+
+
 def test_waits_until_some_database_has_what_the_logs_may_have_committed(site: Site) -> None:
     a, b, c = hosts = site.cluster("abc")
     start_etcd(hosts)

@@ -16,11 +16,12 @@ namespace firn {
 
 // Each put fails with this error if the directory has the mark, but was opened without a key.
 inline Error PlaintextRefusal(const std::string& directory) {
-  return {ErrorCode::kInvalidArgument,
-          directory +
-              ": has had an archive key, but no key was given: pass --archive-key-file, or in "
-              "a program the archive's key; to upload plaintext, delete " +
-              JoinPath(directory, kEncryptionMarkName)};
+  return {
+      ErrorCode::kInvalidArgument,
+      directory +
+          ": its data has had an archive key, but no key was given: pass --archive-key-file, or in "
+          "a program the archive's key; to upload plaintext, delete " +
+          JoinPath(directory, kEncryptionMarkName) + ", in a cluster on every member"};
 }
 
 }  // namespace firn

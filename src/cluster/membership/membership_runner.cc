@@ -77,6 +77,7 @@ struct MembershipRunner::Performer {
   void operator()(action::OpenPort port) const {
     if (port.reply) {
       port.reply->has_archive_key = runner.settings_.has_archive_key;
+      runner.keys_.own_settings = port.reply->settings_hash;
     }
     Completion()(host.OpenPort(port));
   }
@@ -131,8 +132,8 @@ std::chrono::nanoseconds MembershipRunner::Turn() {
     const auto* const completed = std::get_if<event::Completed>(&*next);
     if (const auto* reply =
             completed ? std::get_if<Result<PeerReply>>(&completed->outcome) : nullptr;
-        reply != nullptr && *reply && (*reply)->has_archive_key) {
-      clusters_with_key_.insert((*reply)->cluster);
+        reply != nullptr && *reply) {
+      keys_.Note(**reply);
     }
     for (const Action& each : machine_.Step(*next, Observe())) {
       std::visit(Performer{*this, host_, each.id}, each.what);
@@ -180,9 +181,24 @@ Result<void> MembershipRunner::Store(const action::StoreFile& file) {
   return host_.ReplaceFile(path, *file.content);
 }
 
+void MembershipRunner::ReportedKeys::Note(const PeerReply& reply) {
+  if (reply.cluster != 0) {
+    by_cluster[reply.cluster] |= reply.has_archive_key;
+  } else if (reply.has_archive_key) {
+    waiting_settings.insert(reply.settings_hash);
+  }
+}
+
+// A cluster that has not answered is a new one. Nodes that wait with other settings will not be
+// part of it.
+bool MembershipRunner::ReportedKeys::Concern(std::uint64_t cluster) const {
+  const auto running = by_cluster.find(cluster);
+  return running != by_cluster.end() ? running->second : waiting_settings.contains(own_settings);
+}
+
 // The mark precedes all data, so a new member that lacks the key never uploads any (I-A28).
 Result<void> MembershipRunner::Create(const action::Create& node) {
-  if (clusters_with_key_.contains(node.identity.cluster) || clusters_with_key_.contains(0)) {
+  if (keys_.Concern(node.identity.cluster)) {
     FIRN_TRY(Store({kEncryptionMarkName, std::string()}));
   }
   return node.converts_etcd ? host_.ConvertEtcd(node.identity, node.initial)

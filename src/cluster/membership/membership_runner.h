@@ -94,6 +94,15 @@ class MembershipRunner {
 
  private:
   struct Performer;
+  // Which of the nodes that have answered have an archive key.
+  struct ReportedKeys {
+    void Note(const PeerReply& reply);
+    bool Concern(std::uint64_t cluster) const;
+
+    std::map<std::uint64_t, bool> by_cluster;
+    std::set<std::uint64_t> waiting_settings;  // See PeerReply::settings_hash.
+    std::uint64_t own_settings = 0;
+  };
   using ReplyCallback = std::function<void(const action::Reply&)>;
 
   MembershipRunner(MembershipSettings settings, StoredMembership stored, NodeSetup node,
@@ -111,8 +120,7 @@ class MembershipRunner {
   MembershipHost& host_;
   const MembershipSettings settings_;
   MembershipMachine machine_;
-  // Those of the nodes that have reported an archive key. 0 stands for nodes that still wait.
-  std::set<std::uint64_t> clusters_with_key_;
+  ReportedKeys keys_;
   // Set by Attach.
   std::atomic<bool> has_key_mark_ = false;
   Replica* replica_ = nullptr;

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/takeover/member_folder.h"
 #include "cluster/takeover/origin_file.h"
+#include "db/directory/plaintext_warning.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
 #include "replica/node/node_directory.h"
@@ -29,6 +30,9 @@ Result<void> BuildDraft(const NodeSetup& node, const NodeSetup& draft,
                        "of cluster " + FormatId(etcd.position.cluster) + "\n"));
   if (etcd.is_forced) {
     FIRN_TRY(ReplaceFile(JoinPath(draft.directory, kForcedFileName), ""));
+  }
+  if (NeedsPlaintextWarning(*PosixFileSystem(), node.directory)) {
+    FIRN_TRY(WriteEncryptionMark(*PosixFileSystem(), draft.directory));
   }
   if (conversion.initial.members.size() == 1) {
     return {};
