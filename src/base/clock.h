@@ -7,11 +7,17 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <string>
 
 namespace firn {
 
 class Clock {
  public:
+  struct Coarse {
+    std::chrono::milliseconds wall;
+    std::chrono::nanoseconds since_boot;
+  };
+
   virtual ~Clock() = default;
   // Time since an arbitrary start. Thread-safe.
   virtual std::chrono::nanoseconds Now() const = 0;
@@ -21,13 +27,20 @@ class Clock {
   virtual std::chrono::microseconds ExactUnixNow() const { return UnixNow(); }
   // Time since the machine started, including suspensions. Thread-safe.
   virtual std::chrono::nanoseconds SinceBoot() const { return Now(); }
-  // Differs for each start of each machine. 0 if it is unknown. Thread-safe.
-  virtual std::uint64_t BootId() const { return 0; }
+  // UnixNow and SinceBoot, both accurate to a few milliseconds, at the cost of one. Thread-safe.
+  virtual Coarse ReadCoarse() const { return {.wall = UnixNow(), .since_boot = SinceBoot()}; }
+  // Differs for each start of each machine, and is never 0. If the system has no such ID, it
+  // differs for each process. Thread-safe.
+  virtual std::uint64_t BootId() const { return 1; }
   // Whether the kernel says that UnixNow follows a time server. Thread-safe.
   virtual bool IsSynchronized() const { return false; }
 };
 
-class MonotonicClock final : public Clock {
+// Returns the system's ID of this boot (see random(4)), or an empty string if it has none. An
+// unchanged ID means that the page cache has survived.
+std::string BootIdText();
+
+class MonotonicClock : public Clock {
  public:
   std::chrono::nanoseconds Now() const override {
     return std::chrono::steady_clock::now().time_since_epoch();
@@ -41,6 +54,7 @@ class MonotonicClock final : public Clock {
         std::chrono::system_clock::now().time_since_epoch());
   }
   std::chrono::nanoseconds SinceBoot() const override;
+  Coarse ReadCoarse() const override;
   std::uint64_t BootId() const override;
   bool IsSynchronized() const override;
 };
@@ -52,8 +66,7 @@ class ManualClock final : public Clock {
   }
   std::chrono::milliseconds UnixNow() const override {
     constexpr std::chrono::hours kStart{24 * 365 * 50};
-    return kStart + std::chrono::duration_cast<std::chrono::milliseconds>(Now()) +
-           std::chrono::milliseconds(error_.load(std::memory_order_relaxed));
+    return kStart + std::chrono::duration_cast<std::chrono::milliseconds>(Now()) + wall_error();
   }
   std::chrono::nanoseconds SinceBoot() const override {
     return Now() - std::chrono::nanoseconds(booted_.load(std::memory_order_relaxed));
@@ -66,6 +79,7 @@ class ManualClock final : public Clock {
   }
   // Moves only the wall clock.
   void StepWall(std::chrono::milliseconds step) { error_ += step.count(); }
+  std::chrono::milliseconds wall_error() const { return std::chrono::milliseconds(error_); }
   void Reboot() {
     booted_ = now_.load();
     ++boot_;

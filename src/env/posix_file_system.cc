@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <fstream>
 #include <map>
 #include <memory>
 #include <optional>
@@ -403,13 +402,6 @@ std::shared_ptr<FileSystem> PosixFileSystem() {
   };
   static constinit OncePerProcess<Shared> shared;
   return shared.Get().files;
-}
-
-std::string BootId() {
-  std::ifstream file("/proc/sys/kernel/random/boot_id");
-  std::string id;
-  std::getline(file, id);
-  return id;
 }
 
 Result<void> ReplaceFile(const std::string& path, std::string_view content,

@@ -18,10 +18,6 @@ namespace firn {
 // (posix_readable_file.cc).
 std::shared_ptr<FileSystem> PosixFileSystem();
 
-// Returns an ID that is unique to this boot (see random(4)), or an empty string if unavailable. An
-// unchanged ID means that the page cache has survived.
-std::string BootId();
-
 // Atomically replaces a small file: readers see either the old content or the new.
 // Durable on return. Without `mode`, only the owner can read it. With it, the content is never
 // exposed to anyone whom it excludes. Fails with kIo or kNoSpace.

@@ -41,13 +41,10 @@ ThreadGroup::Policy HelpersOf(Lane::Work work, std::size_t threads) {
 
 // Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
 // still hold after a resume.
-class BootTimeClock final : public Clock {
+class BootTimeClock final : public MonotonicClock {
  public:
   std::chrono::milliseconds UnixNow() const override {
     return std::chrono::duration_cast<std::chrono::milliseconds>(posix::CoarseUnixTime());
-  }
-  std::chrono::microseconds ExactUnixNow() const override {
-    return MonotonicClock().ExactUnixNow();
   }
   nanoseconds Now() const override { return posix::TimeSinceBoot(); }
 };

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <string>
 
+#include "base/clock.h"
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "env/usable_cpus.h"
@@ -37,7 +38,7 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   setup.directory = config.data;
   setup.engine = config.engine;
   setup.durability = config.durability;
-  setup.boot_id = BootId();
+  setup.boot_id = BootIdText();
   setup.log_segment_bytes = config.log_segment_bytes;
   setup.log_cache_bytes = std::clamp<std::size_t>(config.log_kept_bytes / 4,
                                                   setup.log_cache_bytes / 4, setup.log_cache_bytes);

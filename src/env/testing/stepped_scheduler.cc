@@ -146,7 +146,7 @@ void SteppedScheduler::Cancel(TimerId timer) { timers_.erase(timer); }
 
 void SteppedScheduler::MoveTo(nanoseconds time) {
   const nanoseconds duration = std::max(time - clock_.Now(), nanoseconds(0));
-  clock_.right.Advance(duration);
+  clock_.Advance(duration);
   waited_ += waits_ > 0 ? duration : nanoseconds(0);
 }
 

@@ -41,7 +41,11 @@ class SteppedScheduler final : public Scheduler {
   bool HasTasks(Lane lane) { return !StateOf(lane).tasks.empty(); }
   std::uint64_t TasksRun(Lane lane) { return StateOf(lane).tasks_run; }
   // Sets how far the wall clock is ahead of the right time.
-  void SetWallClockError(std::chrono::milliseconds error) { clock_.error = error; }
+  void SetWallClockError(std::chrono::milliseconds error) {
+    clock_.StepWall(error - clock_.wall_error());
+  }
+  // For reboots and witnesses. Only Advance fires timers.
+  ManualClock& manual_clock() { return clock_; }
   // While a lane is held its tasks wait, as behind one that hangs.
   void HoldLane(Lane lane, bool is_held) { StateOf(lane).is_held = is_held; }
   void ReleaseLanes();
@@ -73,13 +77,6 @@ class SteppedScheduler final : public Scheduler {
   const Clock& clock() const override { return clock_; }
 
  private:
-  struct SkewedClock final : Clock {
-    std::chrono::nanoseconds Now() const override { return right.Now(); }
-    std::chrono::milliseconds UnixNow() const override { return right.UnixNow() + error; }
-
-    ManualClock right;
-    std::chrono::milliseconds error{0};
-  };
   struct LaneState {
     std::deque<std::function<void()>> tasks;
     unsigned running = 0;
@@ -110,7 +107,7 @@ class SteppedScheduler final : public Scheduler {
   unsigned running_ = 0;
   unsigned waits_ = 0;  // Under way.
   std::chrono::nanoseconds waited_{0};
-  SkewedClock clock_;
+  ManualClock clock_;
   // Parts that have a scheduler each in a program may share this one, and the name of a lane.
   std::map<std::pair<std::string_view, Lane::Order>, LaneState> lanes_;
   std::list<LaneState> owned_lanes_;
