@@ -57,6 +57,9 @@ class BulkLoad {
   // Puts a value that becomes invisible at `expires`, regardless of the keyspace's default.
   Result<void> Put(std::string_view key, std::string_view value,
                    std::chrono::system_clock::time_point expires);
+  // Like Put, with the effect of WriteOptions::expire_after. The lifetime begins at this call.
+  Result<void> PutWithExpiry(std::string_view key, std::string_view value,
+                             std::chrono::milliseconds expire_after);
   // Flushes the memtables and commits the load. Must be the last call, even if it fails.
   Result<void> Finish();
 

@@ -34,6 +34,16 @@ class internal::OpenBulkLoad {
         registration_(std::move(registration)),
         tables_(std::in_place, target_.state, sequence) {}
 
+  // Without `expire_after`, the value has the keyspace's lifetime.
+  Result<void> PutFor(std::string_view key, std::string_view value,
+                      std::optional<std::chrono::milliseconds> expire_after) {
+    const UnixTime usual(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
+    const auto lifetime = expire_after.value_or(usual.count() > 0 ? usual : kNeverExpires);
+    return lifetime == kNeverExpires
+               ? Put(key, value, std::nullopt)
+               : Put(key, value, EndAfter(target_.engine->UnixNow(), lifetime));
+  }
+
   Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
     FIRN_TRY(target_.engine->CheckOpen());
     target_.state.setup.housekeeping->Wake();  // It watches the disk fill.
@@ -46,10 +56,6 @@ class internal::OpenBulkLoad {
         value.size() > kValueBytesMax || (keyspace_ == nullptr && IsKeyspaceKey(key))) {
       return Error{ErrorCode::kInvalidArgument,
                    "bulk load keys must be ascending, valid for Put, and added before Finish"};
-    }
-    const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
-    if (!expires && after.count() > 0) {
-      expires = EndAfter(target_.engine->UnixNow(), after);
     }
     const std::string expiring = expires ? WithExpiry(*expires, value) : std::string();
     FIRN_TRY(tables_->Add({.key = stored,
@@ -108,7 +114,11 @@ BulkLoad::BulkLoad(BulkLoad&&) noexcept = default;
 BulkLoad& BulkLoad::operator=(BulkLoad&&) noexcept = default;
 BulkLoad::~BulkLoad() = default;
 Result<void> BulkLoad::Put(std::string_view key, std::string_view value) {
-  return implementation_->Put(key, value, std::nullopt);
+  return implementation_->PutFor(key, value, std::nullopt);
+}
+Result<void> BulkLoad::PutWithExpiry(std::string_view key, std::string_view value,
+                                     std::chrono::milliseconds expire_after) {
+  return implementation_->PutFor(key, value, expire_after);
 }
 Result<void> BulkLoad::Put(std::string_view key, std::string_view value,
                            std::chrono::system_clock::time_point expires) {
