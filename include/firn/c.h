@@ -301,7 +301,8 @@ typedef struct firn_entry {
   size_t keyspace_size;
   uint64_t expires;  /* Unix time in milliseconds; 0 means no expiry. */
   uint64_t sequence; /* Set only by change streams. */
-  /* Set only by batches: the lifetime that a call ending in _with_expiry has given, or else 0. */
+  /* Set only by batches: the lifetime that a call ending in _with_expiry has given, or else 0. A
+   * lifetime of 0 appears as 1. */
   uint64_t expire_after;
 } firn_entry;
 FIRN_API void firn_batch_for_each(const firn_batch* batch,
@@ -388,6 +389,10 @@ FIRN_API firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, s
 FIRN_API firn_error* firn_bulk_load_put_until(firn_bulk_load* load, const char* key,
                                               size_t key_size, const char* value, size_t value_size,
                                               uint64_t expires);
+/* `expire_after` is in milliseconds from this call, or FIRN_NEVER_EXPIRES. */
+FIRN_API firn_error* firn_bulk_load_put_with_expiry(firn_bulk_load* load, const char* key,
+                                                    size_t key_size, const char* value,
+                                                    size_t value_size, uint64_t expire_after);
 
 FIRN_API firn_error* firn_bulk_load_finish(firn_bulk_load* load);
 FIRN_API void firn_bulk_load_free(firn_bulk_load* load);

@@ -105,6 +105,14 @@ inline std::uint64_t TimeOrZero(std::optional<std::chrono::system_clock::time_po
   return time ? static_cast<std::uint64_t>(std::max(UnixTimeOf(*time), UnixTime(1)).count()) : 0;
 }
 
+// Zero means no lifetime, so the shortest one is a millisecond.
+inline std::uint64_t LifetimeOrZero(std::optional<std::chrono::milliseconds> lifetime) {
+  if (lifetime == kNeverExpires) {
+    return FIRN_NEVER_EXPIRES;
+  }
+  return lifetime ? static_cast<std::uint64_t>(std::max<std::int64_t>(lifetime->count(), 1)) : 0;
+}
+
 inline Result<std::string> KeyspaceNamesOf(const Database& database) {
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, database.Keyspaces());
   std::string text;
@@ -136,7 +144,8 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
           .keyspace = entry.keyspace ? entry.keyspace->data() : nullptr,
           .keyspace_size = entry.keyspace ? entry.keyspace->size() : 0,
           .expires = TimeOrZero(entry.expires),
-          .sequence = sequence};
+          .sequence = sequence,
+          .expire_after = LifetimeOrZero(entry.expire_after)};
 }
 
 }  // namespace firn::c
@@ -236,6 +245,10 @@ firn_error* firn_merge(firn_database* database, const char* key, size_t key_size
 firn_error* firn_add(firn_database* database, const char* key, size_t key_size, int64_t number,
                      const firn_write_options* options) {
   return ErrorOf(database->database.Add(View(key, key_size), number, Or(options)));
+}
+firn_error* firn_increment(firn_database* database, const char* key, size_t key_size,
+                           int64_t number, const firn_write_options* options, int64_t* sum) {
+  return GiveNumber(database->database.Increment(View(key, key_size), number, Or(options)), sum);
 }
 firn_error* firn_append(firn_database* database, const char* key, size_t key_size,
                         const char* bytes, size_t size, const firn_write_options* options) {
@@ -490,6 +503,11 @@ void firn_batch_append(firn_batch* batch, const char* key, size_t key_size, cons
                        size_t size) {
   batch->batch.Append(View(key, key_size), View(bytes, size));
 }
+void firn_batch_put_with_expiry(firn_batch* batch, const char* key, size_t key_size,
+                                const char* value, size_t value_size, uint64_t expire_after) {
+  batch->batch.PutWithExpiry(View(key, key_size), View(value, value_size),
+                             Milliseconds(expire_after));
+}
 void firn_batch_merge_with_expiry(firn_batch* batch, const char* key, size_t key_size,
                                   const char* operand, size_t operand_size, uint64_t expire_after) {
   batch->batch.MergeWithExpiry(View(key, key_size), View(operand, operand_size),
@@ -556,6 +574,12 @@ firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, size_t key
 firn_error* firn_bulk_load_put_until(firn_bulk_load* load, const char* key, size_t key_size,
                                      const char* value, size_t value_size, uint64_t expires) {
   return ErrorOf(load->load.Put(View(key, key_size), View(value, value_size), ExpiryAt(expires)));
+}
+firn_error* firn_bulk_load_put_with_expiry(firn_bulk_load* load, const char* key, size_t key_size,
+                                           const char* value, size_t value_size,
+                                           uint64_t expire_after) {
+  return ErrorOf(load->load.PutWithExpiry(View(key, key_size), View(value, value_size),
+                                          Milliseconds(expire_after)));
 }
 firn_error* firn_bulk_load_finish(firn_bulk_load* load) { return ErrorOf(load->load.Finish()); }
 void firn_bulk_load_free(firn_bulk_load* load) { delete load; }

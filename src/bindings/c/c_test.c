@@ -150,12 +150,105 @@ static firn_error* ChangeWhatItReads(void* database, firn_transaction* transacti
   return firn_delete(database, "own", 3, NULL);
 }
 
-static unsigned long long TableBytesRead(const firn_database* database) {
+static unsigned long long Statistic(const firn_database* database, const char* label) {
   firn_value* statistics = firn_statistics(database);
-  const char* const line = strstr(firn_value_data(statistics), "table_bytes_read: ");
-  const unsigned long long bytes = strtoull(strchr(line, ' '), NULL, 10);
+  const char* const line = strstr(firn_value_data(statistics), label);
+  const unsigned long long number = strtoull(strchr(line, ' '), NULL, 10);
   firn_value_free(statistics);
-  return bytes;
+  return number;
+}
+
+static unsigned long long TableBytesRead(const firn_database* database) {
+  return Statistic(database, "table_bytes_read: ");
+}
+
+static void NoteLifetime(void* context, const firn_entry* entry) {
+  ((uint64_t*)context)[entry->key[0] - 'a'] = entry->expire_after;
+}
+
+/* Writes the keys "a" to "i", of which only "e" and "f" expire. */
+static void WriteWithLifetimes(firn_database* keyspace) {
+  firn_batch* batch = firn_batch_new();
+  firn_batch_put_with_expiry(batch, "a", 1, "1", 1, FIRN_NEVER_EXPIRES);
+  firn_batch_add_with_expiry(batch, "b", 1, 1, FIRN_NEVER_EXPIRES);
+  firn_batch_append_with_expiry(batch, "c", 1, "1", 1, FIRN_NEVER_EXPIRES);
+  firn_batch_put_with_expiry(batch, "e", 1, "1", 1, 7200000);
+  firn_batch_put(batch, "f", 1, "1", 1);
+  firn_batch* copy = firn_batch_new();
+  firn_batch_append_batch(copy, batch);
+  firn_batch_free(batch);
+  uint64_t shown[6] = {1, 1, 1, 1, 1, 1};
+  firn_batch_for_each(copy, NoteLifetime, shown);
+  CHECK(shown[0] == FIRN_NEVER_EXPIRES && shown[1] == shown[0] && shown[2] == shown[0]);
+  CHECK(shown[4] == 7200000 && shown[5] == 0);
+  OK(firn_write(keyspace, copy, NULL));
+  firn_batch_free(copy);
+
+  firn_write_options* permanent = firn_write_options_new();
+  OK(firn_write_options_set(permanent, "expire_after", FIRN_NEVER_EXPIRES));
+  int64_t sum = 0;
+  OK(firn_increment(keyspace, "d", 1, 1, permanent, &sum));
+  OK(firn_put(keyspace, "g", 1, "1", 1, permanent));
+  firn_transaction* transaction = firn_begin(keyspace);
+  firn_transaction_put(transaction, "h", 1, "1", 1);
+  OK(firn_transaction_commit(transaction, permanent));
+  firn_transaction_free(transaction);
+  firn_write_options_free(permanent);
+  firn_bulk_load* load = NULL;
+  OK(firn_begin_bulk_load(keyspace, &load));
+  OK(firn_bulk_load_put_with_expiry(load, "i", 1, "1", 1, FIRN_NEVER_EXPIRES));
+  OK(firn_bulk_load_finish(load));
+  firn_bulk_load_free(load);
+}
+
+static void TestPermanentValues(firn_database* database) {
+  firn_options* options = firn_options_new();
+  OK(firn_options_set(options, "expire_after", 3600000));
+  firn_database* tokens = NULL;
+  OK(firn_keyspace(database, "tokens", 6, options, &tokens));
+  firn_options_free(options);
+  WriteWithLifetimes(tokens);
+  firn_iterator* rows = firn_iterator_new(tokens, NULL, 0, NULL, 0, NULL);
+  firn_iterator_seek_to_first(rows);
+  for (char key = 'a'; key <= 'i' && firn_iterator_valid(rows); ++key) {
+    size_t size = 0;
+    CHECK(*firn_iterator_key(rows, &size) == key);
+    CHECK((firn_iterator_expires(rows) != 0) == (key == 'e' || key == 'f'));
+    firn_iterator_next(rows);
+  }
+  firn_iterator_free(rows);
+  CHECK(Holds(tokens, "i", "1"));
+  firn_database_free(tokens);
+}
+
+static void TestIncrements(firn_database* database) {
+  int64_t sum = 0;
+  OK(firn_put(database, "n", 1, "100\n", 4, NULL));
+  OK(firn_increment(database, "n", 1, -58, NULL, &sum));
+  CHECK(sum == 42);
+  FAILS(firn_increment(database, "n", 1, INT64_MAX, NULL, &sum), FIRN_INVALID_ARGUMENT);
+  FAILS(firn_add(database, "n", 1, INT64_MAX, NULL), FIRN_INVALID_ARGUMENT);
+  CHECK(sum == 0 && Holds(database, "n", "42"));
+}
+
+static void TestWritesAtDefaultDurability(const char* directory) {
+  firn_options* options = firn_options_new();
+  OK(firn_options_set(options, "sync_interval", 0));
+  firn_database* database = NULL;
+  OK(firn_open(directory, options, &database));
+  firn_options_free(options);
+  const unsigned long long syncs = Statistic(database, "wal_syncs: ");
+  OK(firn_put(database, "k", 1, "1", 1, NULL));
+  firn_write_options* write = firn_write_options_new();
+  OK(firn_put(database, "k", 1, "2", 1, write));
+  OK(firn_write_options_set(write, "durability", 0));
+  OK(firn_put(database, "k", 1, "3", 1, write));
+  firn_write_options_free(write);
+  CHECK(Statistic(database, "wal_syncs: ") == syncs + 2);
+  TestIncrements(database);
+  TestPermanentValues(database);
+  firn_database_free(database);
+  OK(firn_destroy(directory));
 }
 
 static void TestKeysCostNoValueReads(void) {
@@ -626,6 +719,7 @@ int main(int argc, char** argv) {
   const char* directory = argc > 1 ? argv[1] : "c_test.db";
   firn_error_free(firn_destroy(directory)); /* Clean up after an earlier run. */
   LimitThreads(directory);
+  TestWritesAtDefaultDurability(directory);
   int opened = 0;
   firn_resources* resources = firn_resources_new(64 << 20);
   firn_options* options = firn_options_new();

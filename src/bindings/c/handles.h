@@ -84,6 +84,7 @@ inline std::string_view View(const char* data, std::size_t size) {
 inline OpenOptions OrDefaults(const firn_options* options) {
   return options == nullptr ? OpenOptions() : options->open;
 }
+// Saturates, so that FIRN_NEVER_EXPIRES becomes kNeverExpires.
 inline std::chrono::milliseconds Milliseconds(std::uint64_t count) {
   return std::chrono::milliseconds(std::min<std::uint64_t>(count, INT64_MAX));
 }

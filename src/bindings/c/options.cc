@@ -88,6 +88,10 @@ firn_error* firn_options_set_string(firn_options* options, const char* name, con
 }
 
 firn_error* firn_write_options_set(firn_write_options* options, const char* name, uint64_t value) {
+  if (std::string_view(name) == "expire_after" && value == FIRN_NEVER_EXPIRES) {
+    options->options.expire_after = kNeverExpires;
+    return nullptr;
+  }
   return SetOption(options->options, name, value);
 }
 
