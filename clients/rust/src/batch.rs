@@ -59,8 +59,8 @@ impl<'a> Batch<'a> {
     /// Directs the operations on the result to `keyspace`, instead of the one that writes the batch.
     ///
     /// They have the [options](Keyspace::with) of that handle. The batch is written with the
-    /// strongest durability of these handles and the one that writes it. A put's time to live starts
-    /// when it is added to the batch, and that of a `merge`, `add` or `append` when that is written.
+    /// strongest durability of these handles and the one that writes it. A time to live starts
+    /// when the batch is written.
     pub fn in_keyspace(&mut self, keyspace: &Keyspace) -> BatchInKeyspace<'_, 'a> {
         let previous = self.target.replace(keyspace.clone());
         BatchInKeyspace { batch: self, previous }
@@ -68,10 +68,8 @@ impl<'a> Batch<'a> {
 
     /// See [`Keyspace::put`].
     pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> &mut Self {
-        match self.target_settings().expires() {
-            Some(expires) => self.put_until(key, value, expires),
-            None => self.add_bytes(ffi::firn_batch_put, key.as_ref(), value.as_ref()),
-        }
+        let (plain, expiring) = (ffi::firn_batch_put, ffi::firn_batch_put_with_expiry);
+        self.add_expiring(plain, expiring, key.as_ref(), value.as_ref())
     }
 
     /// Puts a value that becomes invisible at `expires`.
@@ -116,7 +114,7 @@ impl<'a> Batch<'a> {
     /// See [`Keyspace::merge`].
     pub fn merge(&mut self, key: impl AsRef<[u8]>, operand: impl AsRef<[u8]>) -> &mut Self {
         let (plain, expiring) = (ffi::firn_batch_merge, ffi::firn_batch_merge_with_expiry);
-        self.add_operand(plain, expiring, key.as_ref(), operand.as_ref())
+        self.add_expiring(plain, expiring, key.as_ref(), operand.as_ref())
     }
 
     /// See [`Keyspace::add`].
@@ -137,7 +135,7 @@ impl<'a> Batch<'a> {
     /// See [`Keyspace::append`].
     pub fn append(&mut self, key: impl AsRef<[u8]>, bytes: impl AsRef<[u8]>) -> &mut Self {
         let (plain, expiring) = (ffi::firn_batch_append, ffi::firn_batch_append_with_expiry);
-        self.add_operand(plain, expiring, key.as_ref(), bytes.as_ref())
+        self.add_expiring(plain, expiring, key.as_ref(), bytes.as_ref())
     }
 
     /// Returns the number of operations.
@@ -176,20 +174,21 @@ impl<'a> Batch<'a> {
     }
 
     #[inline]
-    fn add_operand(
+    fn add_expiring(
         &mut self,
         plain: AddBytes,
         expiring: AddExpiring,
         key: &[u8],
         bytes: &[u8],
     ) -> &mut Self {
-        let Some(after) = self.target_settings().expire_after else {
-            return self.add_bytes(plain, key, bytes);
-        };
+        let (raw, data, size) = (self.targeted(), bytes.as_ptr(), bytes.len());
         // SAFETY: The batch is live and borrowed exclusively, and both strings are slices.
         unsafe {
-            expiring(self.targeted(), key.as_ptr(), key.len(), bytes.as_ptr(), bytes.len(), after)
-        };
+            match self.target_settings().expire_after {
+                Some(after) => expiring(raw, key.as_ptr(), key.len(), data, size, after),
+                None => plain(raw, key.as_ptr(), key.len(), data, size),
+            }
+        }
         self
     }
 
@@ -210,13 +209,6 @@ impl<'a> Batch<'a> {
             self.selected = self.target.clone();
         }
         self.raw()
-    }
-
-    #[inline]
-    fn add_bytes(&mut self, add: AddBytes, key: &[u8], bytes: &[u8]) -> &mut Self {
-        // SAFETY: The batch is live and borrowed exclusively, and both strings are slices.
-        unsafe { add(self.targeted(), key.as_ptr(), key.len(), bytes.as_ptr(), bytes.len()) };
-        self
     }
 }
 

@@ -44,14 +44,18 @@ impl<'a> BulkLoad<'a> {
     /// keyspace's handle starts at this call. After any error other than
     /// [`InvalidArgument`](ErrorKind::InvalidArgument), all later calls return that error.
     pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<()> {
-        if let Some(expires) = self.keyspace.settings().expires() {
-            return self.put_until(key, value, expires);
-        }
         let (key, value) = (key.as_ref(), value.as_ref());
+        let expire_after = self.keyspace.settings().expire_after;
         // SAFETY: The load is live and borrowed exclusively, and both strings are slices.
         self.call(|raw| unsafe {
             let (data, size) = (value.as_ptr(), value.len());
-            check(ffi::firn_bulk_load_put(raw, key.as_ptr(), key.len(), data, size))
+            let (key, key_size) = (key.as_ptr(), key.len());
+            check(match expire_after {
+                Some(after) => {
+                    ffi::firn_bulk_load_put_with_expiry(raw, key, key_size, data, size, after)
+                }
+                None => ffi::firn_bulk_load_put(raw, key, key_size, data, size),
+            })
         })
     }
 

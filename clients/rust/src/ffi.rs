@@ -143,6 +143,7 @@ pub struct firn_entry {
     pub keyspace_size: usize,
     pub expires: u64,
     pub sequence: u64,
+    pub expire_after: u64,
 }
 
 #[repr(C)]
@@ -244,6 +245,8 @@ functions! {
         -> *mut firn_error;
     fn firn_add(database: *mut firn_database, key: *const u8, key_size: usize, number: i64,
         options: *const firn_write_options) -> *mut firn_error;
+    fn firn_increment(database: *mut firn_database, key: *const u8, key_size: usize, number: i64,
+        options: *const firn_write_options, sum: *mut i64) -> *mut firn_error;
     fn firn_append(database: *mut firn_database, key: *const u8, key_size: usize, bytes: *const u8,
         size: usize, options: *const firn_write_options) -> *mut firn_error;
     fn firn_write(database: *mut firn_database, batch: *const firn_batch,
@@ -286,6 +289,8 @@ functions! {
     fn firn_batch_add(batch: *mut firn_batch, key: *const u8, key_size: usize, number: i64);
     fn firn_batch_append(batch: *mut firn_batch, key: *const u8, key_size: usize, bytes: *const u8,
         size: usize);
+    fn firn_batch_put_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
+        value: *const u8, value_size: usize, expire_after: u64);
     fn firn_batch_merge_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
         operand: *const u8, operand_size: usize, expire_after: u64);
     fn firn_batch_add_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
@@ -348,6 +353,8 @@ functions! {
         value: *const u8, value_size: usize) -> *mut firn_error;
     fn firn_bulk_load_put_until(load: *mut firn_bulk_load, key: *const u8, key_size: usize,
         value: *const u8, value_size: usize, expires: u64) -> *mut firn_error;
+    fn firn_bulk_load_put_with_expiry(load: *mut firn_bulk_load, key: *const u8, key_size: usize,
+        value: *const u8, value_size: usize, expire_after: u64) -> *mut firn_error;
     fn firn_bulk_load_finish(load: *mut firn_bulk_load) -> *mut firn_error;
     fn firn_bulk_load_free(load: *mut firn_bulk_load);
 

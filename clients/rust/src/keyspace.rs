@@ -144,10 +144,10 @@ impl Keyspace {
     /// use std::time::Duration;
     ///
     /// # let db = firn::Database::in_memory()?;
-    /// let durable = db.with(WriteOptions::new().durability(Durability::Disk));
-    /// durable.put("order:1", "paid")?;
-    /// let holds = durable.with(WriteOptions::new().expire_after(Duration::from_mins(15)));
+    /// let holds = db.with(WriteOptions::new().expire_after(Duration::from_mins(15)));
     /// holds.put("seat:7", "Alice")?; // Is synced, and expires.
+    /// let cache = holds.and_with(WriteOptions::new().durability(Durability::Process));
+    /// cache.put("page:1", "<html>")?; // Expires too, and does not wait for the disk.
     /// # Ok::<(), firn::Error>(())
     /// ```
     #[must_use]
@@ -163,7 +163,9 @@ impl Keyspace {
         self.with_settings(options.to_settings().or(self.settings())).into_owned()
     }
 
-    /// Sets the value of a key. Like every write, it may stall while compactions are behind.
+    /// Sets the value of a key. Like every write, it waits for the disk [by
+    /// default](crate::Options::durability), and may stall while compactions are behind. Write many
+    /// keys with a [`Batch`], which waits once.
     pub fn put(&self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<()> {
         self.write_bytes(ffi::firn_put, key.as_ref(), value.as_ref())
     }
@@ -190,8 +192,10 @@ impl Keyspace {
         self.write_bytes(ffi::firn_merge, key.as_ref(), operand.as_ref())
     }
 
-    /// Adds to a number that is stored as decimal text, without reading it. Any other value counts
-    /// as 0, and the sum wraps around.
+    /// Adds to an `i64` that is stored as decimal text. A missing value counts as 0. If the value
+    /// is anything else, or if the sum would overflow, the call changes nothing and fails with
+    /// [`InvalidArgument`](crate::ErrorKind::InvalidArgument). So does a batch or a transaction
+    /// with such an add. Concurrent adds never conflict.
     ///
     /// ```
     /// # let db = firn::Database::in_memory()?;
@@ -204,6 +208,25 @@ impl Keyspace {
         let key = key.as_ref();
         // SAFETY: The handles are live, and the key is a slice.
         unsafe { check(ffi::firn_add(self.raw(), key.as_ptr(), key.len(), number, self.options())) }
+    }
+
+    /// Adds like [`add`](Self::add), and returns the sum. No other write to the key comes in
+    /// between. A cluster fails with [`Unsupported`](crate::ErrorKind::Unsupported) while it has a
+    /// member of release 0.6.0.
+    ///
+    /// ```
+    /// # let db = firn::Database::in_memory()?;
+    /// assert_eq!(db.increment("orders", 1)?, 1);
+    /// assert_eq!(db.increment("orders", 10)?, 11);
+    /// # Ok::<(), firn::Error>(())
+    /// ```
+    pub fn increment(&self, key: impl AsRef<[u8]>, number: i64) -> Result<i64> {
+        let (key, raw, options, mut sum) = (key.as_ref(), self.raw(), self.options(), 0);
+        // SAFETY: The handles and the result are live, and the key is a slice.
+        unsafe {
+            check(ffi::firn_increment(raw, key.as_ptr(), key.len(), number, options, &mut sum))
+        }?;
+        Ok(sum)
     }
 
     /// Adds bytes to the end of a value, without reading it.

@@ -19,7 +19,7 @@ use crate::{Archive, ffi};
 pub enum Durability {
     /// Crashes of the process. Power loss may lose the last [`Options::sync_interval`].
     Process = 0,
-    /// Power loss too. Also makes all earlier writes durable.
+    /// Power loss too. This is the default. Also makes all earlier writes durable.
     Disk = 1,
 }
 
@@ -145,10 +145,11 @@ impl Options {
         memory_budget_bytes: usize,
         /// Size at which a memtable is flushed: 64 MiB by default.
         memtable_bytes: usize,
-        /// Default durability of writes: [`Durability::Process`] unless set.
+        /// Default durability of writes: [`Durability::Disk`] unless set. A lone write then waits
+        /// for the disk, and a batch or concurrent writes share that wait.
         durability: Durability,
-        /// Maximum delay before a write is synced in the background: 100 ms by default. Zero leaves
-        /// syncing to the operating system.
+        /// Maximum delay before a [`Durability::Process`] write is synced in the background: 100 ms
+        /// by default. Zero leaves syncing to the operating system.
         sync_interval: Duration,
         /// Keeps a write-ahead log. Turn off only if another log can replay unflushed writes.
         wal: bool,
@@ -387,7 +388,8 @@ impl WriteOptions {
     setters! {
         /// Overrides [`Options::durability`].
         durability: Durability,
-        /// Time to live of the value, by the system clock. `add`, `append` and `merge` apply it
+        /// Time to live of the value. [`Duration::MAX`] makes the value permanent, even in a
+        /// keyspace that has a time to live. `add`, `increment`, `append` and `merge` apply it
         /// only when they create the value. [`write`](crate::Keyspace::write) fails on a handle
         /// that has it: name the handle with [`in_keyspace`](crate::Batch::in_keyspace).
         expire_after: Duration,

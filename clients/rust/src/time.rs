@@ -3,14 +3,10 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Rounds up, because 0 disables a feature. Saturates at the library's limit.
+/// Rounds up, because 0 disables a feature. Saturates at the library's limit, which as a lifetime
+/// makes a value permanent.
 pub(crate) fn milliseconds(duration: Duration) -> u64 {
     duration.as_nanos().div_ceil(1_000_000).min(i64::MAX as u128) as u64
-}
-
-/// Cannot overflow, because `milliseconds` saturates far below the range of a `SystemTime`.
-pub(crate) fn from_now(duration: Duration) -> SystemTime {
-    SystemTime::now() + Duration::from_millis(milliseconds(duration))
 }
 
 /// Never returns 0, which means no expiry.

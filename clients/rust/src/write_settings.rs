@@ -2,11 +2,10 @@
 //! The write options of a handle, and how those of several handles combine in one batch.
 
 use std::cmp;
-use std::time::{Duration, SystemTime};
 
 use crate::error::check;
 use crate::handle::Handle;
-use crate::{Durability, ffi, time};
+use crate::{Durability, ffi};
 
 /// [`WriteOptions`](crate::WriteOptions) as the integers of the C API.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -44,12 +43,6 @@ impl WriteSettings {
 
     pub fn requires_sync(self) -> bool {
         self.durability == Some(Durability::Disk as u64)
-    }
-
-    /// Returns when a value that is put now expires.
-    #[inline]
-    pub fn expires(self) -> Option<SystemTime> {
-        self.expire_after.map(|after| time::from_now(Duration::from_millis(after)))
     }
 
     pub fn to_handle(self) -> Handle<'static, ffi::firn_write_options> {

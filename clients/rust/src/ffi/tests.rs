@@ -108,7 +108,8 @@ fn declarations_match_the_header() {
         };
     }
     fields!(firn_entry:
-        kind, key, key_size, value, value_size, keyspace, keyspace_size, expires, sequence);
+        kind, key, key_size, value, value_size, keyspace, keyspace_size, expires, sequence,
+        expire_after);
     fields!(firn_archive_point: time, sequence);
     fields!(firn_archive_span: first, last, cause);
     conditions.extend(CONSTANTS.iter().map(|(name, value)| format!("{name} == {value}u")));

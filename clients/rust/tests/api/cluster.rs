@@ -115,6 +115,14 @@ fn an_iterator_keeps_its_state_at_both_ends_and_after_the_close() -> Result<()> 
 }
 
 #[test]
+fn an_increment_returns_its_sum_and_a_value_can_be_permanent() -> Result<()> {
+    let node = Node::start();
+    let db = node.open();
+    crate::features::check_increments(&db)?;
+    crate::write_options::check_permanent_writes(&db)
+}
+
+#[test]
 fn changes_mark_the_end_of_each_batch() -> Result<()> {
     let node = Node::start();
     let db = Database::open_with(node.url("60s"), &Options::new().change_retention(60 * MINUTE))?;

@@ -36,7 +36,8 @@ fn data_survives_reopening_under_a_path_that_is_not_utf8() -> Result<()> {
 #[test]
 fn write_options_apply_only_to_their_handle() -> Result<()> {
     let folder = tempfile::tempdir().unwrap();
-    let db = Database::open_with(&folder, &Options::new().sync_interval(Duration::ZERO))?;
+    let options = Options::new().durability(Durability::Process).sync_interval(Duration::ZERO);
+    let db = Database::open_with(&folder, &options)?;
     let durable = db.with(WriteOptions::new().durability(Durability::Disk));
     let syncs = |write: &dyn Fn() -> Result<()>| {
         let before = db.statistics().wal_syncs;
@@ -53,6 +54,29 @@ fn write_options_apply_only_to_their_handle() -> Result<()> {
     })));
     db.set_option(MutableOption::Durability(Durability::Disk))?;
     assert!(syncs(&|| db.put("a", "4")));
+    Ok(())
+}
+
+#[test]
+fn an_increment_returns_its_sum_and_a_refused_add_changes_nothing() -> Result<()> {
+    let db = Database::in_memory()?;
+    for keyspace in [&*db, &db.keyspace("counts")?] {
+        check_increments(keyspace)?;
+    }
+    Ok(())
+}
+
+pub fn check_increments(keyspace: &Keyspace) -> Result<()> {
+    assert_eq!([keyspace.increment("n", 1)?, keyspace.increment("n", -3)?], [1, -2]);
+    keyspace.put("price", "9.90")?;
+    let failures = [
+        failure(keyspace.increment("n", i64::MIN)),
+        failure(keyspace.increment("price", 1)),
+        failure(keyspace.add("price", 1)),
+        failure(keyspace.write(Batch::new().put("n", "").add("price", 1))),
+    ];
+    assert_eq!(failures, [InvalidArgument; 4]);
+    assert_eq!(listed(keyspace.range(..)), "n=-2 price=9.90");
     Ok(())
 }
 

@@ -25,7 +25,8 @@ fn minutes_left(keyspace: &Keyspace, key: &str) -> Option<u64> {
 
 fn on_disk() -> (tempfile::TempDir, Database) {
     let folder = tempfile::tempdir().unwrap();
-    let db = Database::open_with(&folder, &Options::new().sync_interval(Duration::ZERO)).unwrap();
+    let options = Options::new().durability(Durability::Process).sync_interval(Duration::ZERO);
+    let db = Database::open_with(&folder, &options).unwrap();
     (folder, db)
 }
 
@@ -33,6 +34,71 @@ fn is_synced(db: &Database, write: impl FnOnce() -> Result<()>) -> bool {
     let before = db.statistics().wal_syncs;
     write().unwrap();
     db.statistics().wal_syncs > before
+}
+
+#[test]
+fn every_write_is_synced_by_default() -> Result<()> {
+    let folder = tempfile::tempdir().unwrap();
+    let db = Database::open_with(&folder, &Options::new().sync_interval(Duration::ZERO))?;
+    for handle in [db.clone(), db.keyspace("orders")?, db.with(expiring(10))] {
+        let mut batch = Batch::new();
+        batch.in_keyspace(&handle).put("a", "");
+        let body = |transaction: &Transaction| {
+            transaction.in_keyspace(&handle).put("a", "");
+            Ok(())
+        };
+        assert!(is_synced(&db, || handle.put("a", "")));
+        assert!(is_synced(&db, || handle.increment("n", 1).map(drop)));
+        assert!(is_synced(&db, || db.write(&batch)));
+        assert!(is_synced(&db, || db.transact(body)));
+    }
+    assert!(!is_synced(&db, || db.with(durability(Durability::Process)).put("a", "")));
+    Ok(())
+}
+
+#[test]
+fn the_longest_duration_makes_a_value_permanent() -> Result<()> {
+    let db = Database::in_memory()?;
+    check_permanent_writes(&db)?;
+    let forever = db.keyspace("tokens")?.with(WriteOptions::new().expire_after(Duration::MAX));
+    let mut load = db.bulk_load_into(&forever)?;
+    load.put("loaded", "")?;
+    load.finish()?;
+    assert_eq!(minutes_left(&forever, "loaded"), None);
+    Ok(())
+}
+
+pub fn check_permanent_writes(db: &Database) -> Result<()> {
+    let tokens = db.keyspace_with("tokens", &KeyspaceOptions::new().expire_after(25 * MINUTE))?;
+    let forever = tokens.with(WriteOptions::new().expire_after(Duration::MAX));
+    forever.put("a", "")?;
+    forever.increment("b", 1)?;
+    let mut batch = Batch::new();
+    batch.in_keyspace(&forever).put("c", "").add("d", 1).append("e", "");
+    tokens.write(batch.put("usual", ""))?;
+    forever.transact(|transaction| {
+        transaction.put("f", "");
+        Ok(())
+    })?;
+    assert_eq!(["a", "b", "c", "d", "e", "f"].map(|key| minutes_left(&tokens, key)), [None; 6]);
+    assert_eq!(minutes_left(&tokens, "usual"), Some(30));
+    Ok(())
+}
+
+#[test]
+fn a_lifetime_in_a_batch_starts_when_the_batch_is_written() -> Result<()> {
+    let db = Database::in_memory()?;
+    let mut batch = Batch::new();
+    batch.in_keyspace(&db.with(expiring(10))).put("k", "");
+    let expiry_of_a_write = || {
+        db.write(&batch).unwrap();
+        let mut cursor = db.cursor(..);
+        cursor.move_next().unwrap();
+        cursor.expires().unwrap()
+    };
+    let first = expiry_of_a_write();
+    assert!((0..10_000_000).any(|_| expiry_of_a_write() > first));
+    Ok(())
 }
 
 #[test]
@@ -135,18 +201,15 @@ fn a_commit_has_the_largest_applied_index_of_its_handles() -> Result<()> {
 fn each_put_of_a_batch_or_load_expires_as_its_handle_says() -> Result<()> {
     let db = Database::in_memory()?;
     let (short, long) = (db.with(expiring(10)), db.with(expiring(20)));
-    let forever = db.with(WriteOptions::new().expire_after(Duration::MAX));
     let mut batch = Batch::new();
     batch.in_keyspace(&short).put("a", "").put_until("b", "", SystemTime::now() + 29 * MINUTE);
     batch.in_keyspace(&long).put("c", "");
-    batch.in_keyspace(&forever).put("forever", "");
     db.write(batch.put("d", ""))?;
     let mut load = db.bulk_load_into(&long)?;
     load.put("e", "")?;
     load.finish()?;
     let left = ["a", "b", "c", "d", "e"].map(|key| minutes_left(&db, key));
     assert_eq!(left, [Some(10), Some(30), Some(20), None, Some(20)]);
-    assert!(minutes_left(&db, "forever") > Some(50_000_000));
     Ok(())
 }
 
