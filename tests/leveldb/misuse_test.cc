@@ -69,6 +69,28 @@ TEST_F(LevelDBMisuse, AcceptsANullBatch) {
   EXPECT_TRUE(database->Write({}, nullptr).ok());
 }
 
+TEST_F(LevelDBMisuse, WaitsForTheDiskOnlyWithTheFlagSync) {
+  const auto database = Open();
+  ASSERT_NE(database, nullptr);
+  constexpr int kPuts = 1000;
+  const auto syncs_of_puts = [&](bool sync) {
+    const auto count = [&] {
+      std::string text;
+      database->GetProperty("leveldb.stats", &text);
+      return std::stoi(text.substr(text.find("wal_syncs: ") + std::strlen("wal_syncs: ")));
+    };
+    leveldb::WriteOptions options;
+    options.sync = sync;
+    const int before = count();
+    for (int i = 0; i < kPuts; ++i) {
+      EXPECT_TRUE(database->Put(options, "k", "v").ok());
+    }
+    return count() - before;
+  };
+  EXPECT_GE(syncs_of_puts(true), kPuts);
+  EXPECT_LT(syncs_of_puts(false), kPuts / 2);  // The background syncs now and then.
+}
+
 TEST_F(LevelDBMisuse, RefusesAClusterWithoutQuotingItsUrl) {
   const std::string url = "firn+unix://ann:secret@" + folder_ + "/socket";
   leveldb::DB* opened = nullptr;
