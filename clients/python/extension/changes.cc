@@ -11,12 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
 #include "block_nesting.h"
 #include "database.h"
 #include "failure.h"
 #include "firn/bulk_load.h"
-#include "format/expiry.h"
 #include "gil.h"
 #include "greenlet_tracker.h"
 #include "options.h"
@@ -37,15 +35,10 @@ void MoveOperations(WriteBatch& from, WriteBatch& to) {
   }
 }
 
-// Batches and bulk loads store a time, so the lifetime of their puts starts before the commit.
-std::chrono::system_clock::time_point ExpiryAfter(std::chrono::milliseconds lifetime) {
-  return TimePointOf(EndAfter(MonotonicClock().UnixNow(), lifetime));
-}
-
 // Adds writes with a lifetime, under the names of the plain ones.
 struct ExpiringBatch {
   void Put(std::string_view key, std::string_view value) const {
-    batch.Put(key, value, ExpiryAfter(lifetime));
+    batch.PutWithExpiry(key, value, lifetime);
   }
   void Add(std::string_view key, std::int64_t number) const {
     batch.AddWithExpiry(key, number, lifetime);
@@ -481,7 +474,7 @@ class HeldBulkLoad {
   void Put(const Text& key, const Text& value, const py::object& expire_after) const {
     const ExpireAfter lifetime = ExpireAfterOf(expire_after);
     load_->Use()->Do([&](BulkLoad& load) {
-      return lifetime ? load.Put(key, value, ExpiryAfter(*lifetime)) : load.Put(key, value);
+      return lifetime ? load.PutWithExpiry(key, value, *lifetime) : load.Put(key, value);
     });
   }
   void Commit() {

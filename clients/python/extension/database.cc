@@ -250,6 +250,16 @@ void DefineWrites(DatabaseClass& type) {
   DefineExpiringWrite<Text>(type, "put", &firn::Database::Put, "value");
   DefineExpiringWrite<std::int64_t>(type, "add", &firn::Database::Add, "number");
   DefineExpiringWrite<Text>(type, "append", &firn::Database::Append, "bytes");
+  type.def(
+      "increment",
+      [](const Database& self, const Text& key, std::int64_t number, const py::object& durability,
+         const py::object& expire_after) {
+        const WriteOptions options = WriteOptionsOf(durability, expire_after);
+        return self.Do(
+            [&](firn::Database& database) { return database.Increment(key, number, options); });
+      },
+      py::arg("key"), py::arg("number").noconvert() = 1, py::kw_only(),
+      py::arg("durability") = py::none(), py::arg("expire_after") = py::none());
   const auto define = [&type](const char* name, auto write, const auto&... arguments) {
     type.def(name, write, arguments..., py::kw_only(), py::arg("durability") = py::none());
   };

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -109,12 +110,16 @@ ExpireAfter ExpireAfterOf(const py::handle& seconds_or_none) {
   if (seconds_or_none.is_none()) {
     return std::nullopt;
   }
+  if (PyFloat_Check(seconds_or_none.ptr()) != 0 &&
+      PyFloat_AsDouble(seconds_or_none.ptr()) == std::numeric_limits<double>::infinity()) {
+    return kNeverExpires;
+  }
   // 0 and -1 mean "never" in some stores, and "now" in others.
   const std::chrono::milliseconds lifetime = CastDuration(seconds_or_none);
   if (lifetime.count() <= 0) {
     throw Failure({ErrorCode::kInvalidArgument,
-                   "expire_after must be above 0: pass None for no lifetime of the write's own, or "
-                   "delete the key"});
+                   "expire_after must be above 0: pass math.inf for a permanent key, None for the "
+                   "keyspace's lifetime, or delete the key"});
   }
   return lifetime;
 }

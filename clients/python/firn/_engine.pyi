@@ -5,7 +5,8 @@
 Keys and values are `bytes`, or `str` as UTF-8, and come back as `bytes`. An array of numbers, such
 as a NumPy vector, is stored as its `tobytes()`. A single number, and an array of objects, of text
 or with masked items, raise `TypeError`. A duration is a number of seconds or a
-`datetime.timedelta`. Errors are subclasses of `firn.DatabaseError`.
+`datetime.timedelta`. A write with `expire_after=math.inf` is permanent, even in a keyspace that has
+a lifetime. Errors are subclasses of `firn.DatabaseError`.
 """
 import contextvars
 import datetime
@@ -173,8 +174,12 @@ class Database(Reader, MutableMapping[bytes, bytes]):
             expire_after: _Time | None = None) -> None:
         """Stores `value` under `key`.
 
-        With `durability="disk"`, the call returns once the write would survive a power loss. With
-        `expire_after`, the key expires after that many seconds, which must be above 0.
+        By default, the call returns once the write would survive a power loss, so write many keys
+        with `update` or `batch`, which wait for the disk once. With `durability="process"`, here or
+        in `firn.open`, the call does not wait, and the write survives only a crash of the process.
+
+        With `expire_after`, the key expires after that many seconds, which must be above 0.
+        `math.inf` makes the key permanent, even in a keyspace that has a lifetime.
         """
     def delete(self, key: _Text, *, durability: _Durability | None = None) -> None:
         """Deletes `key`. Deleting a missing key is not an error."""
@@ -184,9 +189,17 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         With `upper=None`, it deletes through the last key."""
     def add(self, key: _Text, number: int, *, durability: _Durability | None = None,
             expire_after: _Time | None = None) -> None:
-        """Adds `number` to a value that is stored as decimal text, without reading the value.
+        """Adds `number` to a 64-bit integer that is stored as decimal text.
 
-        A missing key counts as 0. `expire_after` applies only if the key is missing.
+        A missing key counts as 0. `expire_after` applies only if the key is missing. If the value
+        is not such an integer, or if the sum would overflow, `add` raises `firn.InvalidArgument`
+        and changes nothing. Concurrent adds never conflict.
+        """
+    def increment(self, key: _Text, number: int = 1, *, durability: _Durability | None = None,
+                  expire_after: _Time | None = None) -> int:
+        """Adds like `add`, and returns the sum. No other write to the key comes in between.
+
+        A cluster raises `firn.Unsupported` while it has a member of release 0.6.0.
         """
     def append(self, key: _Text, bytes: _Text, *, durability: _Durability | None = None,
                expire_after: _Time | None = None) -> None:
@@ -377,19 +390,16 @@ class Batch:
     def __delitem__(self, key: _Text) -> None: ...
     def __len__(self) -> int: ...
     def put(self, key: _Text, value: _Text, *, expire_after: _Time | None = None) -> None:
-        """Adds a write of `value` under `key`, as `batch[key] = value` does.
-
-        `expire_after` counts from this call, and not from the commit. The expiry time is computed
-        from the client's clock, even on a cluster.
-        """
+        """Adds a write of `value` under `key`, as `batch[key] = value` does. `expire_after` counts
+        from the commit."""
     def delete(self, key: _Text) -> None:
         """Adds a delete of `key`, as `del batch[key]` does."""
     def delete_range(self, lower: _Text, upper: _Text | None) -> None:
         """Adds a delete of the keys from `lower` up to, but excluding, `upper`. With `upper=None`,
         it deletes through the last key."""
     def add(self, key: _Text, number: int, *, expire_after: _Time | None = None) -> None:
-        """Makes the commit add `number` to the value of `key`. `expire_after` counts from the
-        commit, and applies only if the key is missing."""
+        """Makes the commit add `number` to the value of `key`, or fail as `Database.add` does.
+        `expire_after` counts from the commit, and applies only if the key is missing."""
     def append(self, key: _Text, bytes: _Text, *, expire_after: _Time | None = None) -> None:
         """Makes the commit append `bytes` to the value of `key`. `expire_after` counts from the
         commit, and applies only if the key is missing."""
@@ -480,8 +490,9 @@ class Transaction(Reader):
         """Deletes the keys from `lower` up to, but excluding, `upper` at the commit. With
         `upper=None`, it deletes through the last key."""
     def add(self, key: _Text, number: int, *, expire_after: _Time | None = None) -> None:
-        """Adds `number` to the value of `key`. It reads nothing, so it causes no conflict.
-        `expire_after` counts from the commit, and applies only if the key is missing."""
+        """Makes the commit add `number` to the value of `key`, or fail as `Database.add` does. It
+        causes no conflict. `expire_after` counts from the commit, and applies only if the key is
+        missing."""
     def append(self, key: _Text, bytes: _Text, *, expire_after: _Time | None = None) -> None:
         """Appends `bytes` to the value of `key`. It reads nothing, so it causes no conflict.
         `expire_after` counts from the commit, and applies only if the key is missing."""
@@ -509,7 +520,7 @@ class Transaction(Reader):
 
 def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: bool = False,
          in_memory: bool = False, read_only: bool = False, memory_budget_bytes: int = ...,
-         memtable_bytes: int = ..., durability: _Durability = "process",
+         memtable_bytes: int = ..., durability: _Durability = "disk",
          sync_interval: _Time = 0.1, wal: bool = True,
          wal_append: _WalAppend = "auto",
          compression: _Compression = "dense", block_bytes: int = ..., bloom_bits_per_key: int = 10,
@@ -659,6 +670,8 @@ class _Source:
     def transaction(self) -> _Transaction: ...
     def write(self, operations: _Operations, durability: _Durability | None,
               expire_after: _Time | None, /) -> _Call: ...
+    def increment(self, key: _Text, number: int, durability: _Durability | None,
+                  expire_after: _Time | None, /) -> _Call: ...
     def pop(self, key: _Text, /) -> _Call: ...
     def setdefault(self, key: _Text, default: _Text, /) -> _Call: ...
     def keyspace(self, parent: Database, name: str, options: Mapping[str, object], /) -> _Call: ...

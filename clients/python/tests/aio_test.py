@@ -7,7 +7,9 @@ import ctypes
 import decimal
 import gc
 import inspect
+import math
 import pickle
+import re
 import time
 import warnings
 import weakref
@@ -117,6 +119,62 @@ async def test_every_kind_of_write_can_expire(database):
     await database.transact(body)
     scan = database.keys()
     assert [scan.expires and scan.expires > time.time() async for _ in scan] == [True, True, True, None]
+
+
+@pytest.fixture(name="whole")
+def _whole(location):
+    """The location without a keyspace, so that a test can create one."""
+    return location if not isinstance(location, str) else re.sub(r"/[^/?]+\?", "?", location)
+
+
+async def test_a_key_can_be_permanent_in_a_keyspace_with_a_lifetime(whole):
+    async def body(transaction):
+        transaction.put("e", "1", expire_after=math.inf)
+        transaction.add("f", 1, expire_after=math.inf)
+        transaction["usual 2"] = "1"
+
+    async with firn.aio.open(whole) as database:
+        tokens = await database.keyspace("tokens", expire_after=3600)
+        await tokens.put("a", "1", expire_after=math.inf)
+        await tokens.increment("b", expire_after=math.inf)
+        await tokens.increment("b")
+        async with tokens.batch() as batch:
+            batch.put("c", "1", expire_after=math.inf)
+            batch.append("d", "1", expire_after=math.inf)
+            batch["usual 1"] = "1"
+        await tokens.transact(body)
+        scan = tokens.keys()
+        assert [scan.expires is None async for _ in scan] == 6 * [True] + 2 * [False]
+
+
+async def test_an_increment_returns_its_sum(database):
+    assert sorted(await asyncio.gather(*(database.increment("n") for _ in range(100)))) == list(range(1, 101))
+    assert await database.increment("n", -58) == 42
+
+
+async def test_a_refused_add_changes_nothing_and_fails_alone(database):
+    async def body(transaction):
+        transaction["lost"] = "1"
+        transaction.add("price", 1)
+
+    await database.update(price="9.90", most=str(2**63 - 1))
+    *refusals, total = await asyncio.gather(
+        database.add("price", 1), database.increment("price"), database.increment("most"),
+        database.transact(body), database.increment("n"), return_exceptions=True)
+    assert [type(each) for each in refusals] == 4 * [firn.InvalidArgument] and total == 1
+    with pytest.raises(TypeError):
+        await database.increment("n", decimal.Decimal("1.5"))
+    assert await listed(database.scan()) == [(b"most", b"%d" % (2**63 - 1)), (b"n", b"1"), (b"price", b"9.90")]
+
+
+@pytest.mark.parametrize("write", [lambda d: d.put("a", "1"), lambda d: d.increment("n")], ids=["put", "increment"])
+@pytest.mark.parametrize("count", [1, 64])
+async def test_writes_that_start_together_take_one_sync_by_default(tmp_path, write, count):
+    async with firn.aio.open(tmp_path, sync_interval=0) as database:
+        for _ in range(3):
+            before = (await database.statistics())["wal_syncs"]
+            await asyncio.gather(*(write(database) for _ in range(count)))
+            assert (await database.statistics())["wal_syncs"] == before + 1
 
 
 async def test_cancelled_steps_lose_no_entry_and_no_change(database):

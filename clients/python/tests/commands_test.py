@@ -24,7 +24,7 @@ def _work_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def fill(**options: Any) -> None:
     dice = random.Random(1)
-    with firn.open("db", **options) as database:
+    with firn.open("db", durability="process", **options) as database:
         for row in range(15_000):
             database[f"k{row:08}"] = json.dumps({
                 "name": f"user {dice.randrange(10**6)}", "city": dice.choice(["Amsterdam", "Berlin", "Copenhagen"]),
@@ -146,7 +146,7 @@ def test_compact_names_and_obeys_its_flag() -> None:
 
 
 def test_compact_warns_while_packed_pages_remain() -> None:
-    with firn.open("db") as database:
+    with firn.open("db", durability="process") as database:
         readings = database.keyspace("readings", compression="dense")
         for row in range(20_000):
             readings[f"cpu.user,host=web-1/{1_700_000_000 + 10 * row}"] = str(row * 7919 % 100_000)

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the embedded engine through its Python API."""
 import collections.abc
+import concurrent.futures
 import datetime
+import math
 import os
 import subprocess
 import sys
@@ -458,17 +460,79 @@ def test_each_write_has_its_own_expiry(database: firn.Database, kind: str) -> No
             for lifetime in 0, -60, datetime.timedelta():
                 with pytest.raises(firn.InvalidArgument, match="above 0"):
                     write("before", operand, expire_after=lifetime)
+            write(f"kept {write.__name__}", operand, expire_after=math.inf)
         target["after"] = "1"
         if target is not keys:
             target.commit()
-        assert hours_left(keys) == {b"before": 9, b"put": 1, b"add": 2, b"append": 3, b"after": 9}
+        assert hours_left(keys) == {b"before": 9, b"put": 1, b"add": 2, b"append": 3, b"after": 9,
+                                    b"kept put": None, b"kept add": None, b"kept append": None}
+
+
+def test_a_lifetime_in_a_batch_starts_at_the_commit(database: firn.Database) -> None:
+    with database.batch() as batch:
+        batch.put("batched", "1", expire_after=3600)
+        database.put("marker", "1", expire_after=0.01)
+        until(lambda: "marker" not in database, "the marker's expiry")
+        database.put("single", "1", expire_after=3600)
+    scan = database.scan()
+    batched, single = (scan.expires for _ in scan)
+    assert batched >= single
+
+
+def test_an_increment_returns_its_sum_or_changes_nothing(database: firn.Database) -> None:
+    database.update(n="100\n", price="9.90")
+    assert [database.increment("n"), database.increment("n", number=-59)] == [101, 42]
+    assert database.keyspace("counts").increment("n", expire_after=3600) == 1
+    assert hours_left(database.keyspace("counts")) == {b"n": 1}
+    for add in database.add, database.increment:
+        for key, number in ("price", 1), ("n", 2**63 - 1):
+            with pytest.raises(firn.InvalidArgument):
+                add(key, number)
+        with pytest.raises(TypeError):
+            add("n", 1.5)
+    assert dict(database) == {b"n": b"42", b"price": b"9.90"}
 
 
 def test_a_bulk_load_takes_an_expiry(database: firn.Database) -> None:
-    with database.bulk_load() as load:
-        load.put("a", "1", expire_after=3600)
-        load["b"] = "2"
-    assert hours_left(database) == {b"a": 1, b"b": None}
+    for target, usual in (database, None), (database.keyspace("keys", expire_after=9 * 3600), 9):
+        with target.bulk_load() as load:
+            load.put("a", "1", expire_after=3600)
+            load["b"] = "2"
+            load.put("c", "3", expire_after=math.inf)
+        assert hours_left(target) == {b"a": 1, b"b": usual, b"c": None}
+
+
+def test_each_call_takes_one_sync_by_default(tmp_path: os.PathLike[str]) -> None:
+    def write_batch(target: firn.Database) -> None:
+        with target.batch() as batch:
+            for key in entries:
+                batch.put(key, "1", expire_after=60)
+
+    entries = {str(number): "1" for number in range(100)}
+    with firn.open(tmp_path, sync_interval=0) as database:
+        for target in database, database.keyspace("keys"):
+            for write in (lambda d: d.put("a", "1"), lambda d: d.__setitem__("b", "1"), lambda d: d.add("a", 1),
+                          lambda d: d.increment("a"), lambda d: d.append("a", "1"), lambda d: d.delete("a"),
+                          lambda d: d.pop("b"), lambda d: d.setdefault("a"), lambda d: d.__delitem__("a"),
+                          lambda d: d.transact(lambda t: t.put("a", "1", expire_after=60)),
+                          lambda d: d.update(entries), write_batch, lambda d: d.clear()):
+                before = database.statistics()["wal_syncs"]
+                write(target)
+                target.put("fast", "1", durability="process")
+                assert database.statistics()["wal_syncs"] == before + 1
+
+
+@pytest.mark.parametrize("options", [{"wal": False}, {"in_memory": True}, {"sync_interval": 1}], ids=str)
+def test_the_default_durability_suits_other_options(tmp_path: os.PathLike[str], options: dict[str, bool]) -> None:
+    with firn.open(tmp_path, **options) as database:
+        database["n"] = "1"
+        database.transact(lambda transaction: transaction.add("n", 1, expire_after=60))
+        assert database.increment("n") == 3
+
+
+def test_threads_get_distinct_sums(database: firn.Database) -> None:
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        assert sorted(pool.map(database.increment, ["n"] * 400)) == list(range(1, 401))
 
 
 @pytest.mark.parametrize("default, durability", [("process", "disk"), ("disk", "process")])

@@ -35,6 +35,7 @@ def embedded(names: dict[str, str]) -> None:
 
 def mappings(database: firn.Database) -> tuple[MutableMapping[bytes, bytes], Mapping[bytes, bytes]]:
     assert_type(database.transact(lambda t: t.multi_get(["a"]), durability="disk"), list[bytes | None])
+    assert_type(database.increment("visits"), int)
     assert_type(database.scan().expires, float | None)
     assert_type(database.snapshot().sequence, int)
     return database, database.snapshot()

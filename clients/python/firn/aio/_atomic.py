@@ -44,7 +44,7 @@ class Batch:
         return len(self._batch)
 
     def put(self, key: Text, value: Text, *, expire_after: _Time | None = None) -> None:
-        """Adds a write of `value` under `key`. `expire_after` counts from this call."""
+        """Adds a write of `value` under `key`. `expire_after` counts from the commit."""
         self._batch.put(key, value, expire_after=expire_after)
 
     def delete(self, key: Text) -> None:
@@ -128,7 +128,8 @@ class Transaction(Reader):
         self._source.collect(_Operations.delete_range(lower, upper), None)
 
     def add(self, key: Text, number: int, *, expire_after: _Time | None = None) -> None:
-        """Adds `number` to the value of `key`. It reads nothing, so it causes no conflict."""
+        """Adds `number` to the value of `key`. The commit checks the value, so it causes no
+        conflict."""
         self._source.collect(_Operations.add(key, number), expire_after)
 
     def append(self, key: Text, bytes: Text, *, expire_after: _Time | None = None) -> None:

@@ -113,7 +113,8 @@ class Database(Reader):
 
     async def put(self, key: Text, value: Text, *, durability: _Durability | None = None,
                   expire_after: _Time | None = None) -> None:
-        """Stores `value` under `key`."""
+        """Stores `value` under `key`. Concurrent writes share their wait for the disk. See
+        `firn.Database.put`."""
         await self._write(_Operations.put(key, value), durability, expire_after)
 
     async def delete(self, key: Text, *, durability: _Durability | None = None) -> None:
@@ -128,8 +129,15 @@ class Database(Reader):
 
     async def add(self, key: Text, number: int, *, durability: _Durability | None = None,
                   expire_after: _Time | None = None) -> None:
-        """Adds `number` to a value that is stored as decimal text, without reading the value."""
+        """Adds `number` to an integer that is stored as decimal text. See `firn.Database.add`."""
         await self._write(_Operations.add(key, number), durability, expire_after)
+
+    async def increment(self, key: Text, number: int = 1, *, durability: _Durability | None = None,
+                        expire_after: _Time | None = None) -> int:
+        """Adds like `add`, and returns the sum. See `firn.Database.increment`."""
+        total: int = await self._driver.write(self._source.increment, key, number, durability,
+                                              expire_after)
+        return total
 
     async def append(self, key: Text, bytes: Text, *, durability: _Durability | None = None,
                      expire_after: _Time | None = None) -> None:
