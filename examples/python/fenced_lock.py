@@ -8,11 +8,13 @@
         db.transact(publish)
 
 A lock has two keys. One names the holder, and expires unless the holder renews it. The other has
-the latest token, and stays for ever. clients/go/recipes/lock.go uses the same keys and values.
+the latest token, and is permanent even in a keyspace that has a lifetime.
+clients/go/recipes/lock.go uses the same keys and values.
 """
 import contextlib
 import json
 import logging
+import math
 import secrets
 import threading
 import time
@@ -80,7 +82,7 @@ class Lock:
         def body(transaction: firn.Transaction) -> bool:
             if (holder := read_holder(transaction, self._name)) is None:
                 token = int(transaction.get(token_key(self._name), b"0")) + 1
-                transaction[token_key(self._name)] = str(token)
+                transaction.put(token_key(self._name), str(token), expire_after=math.inf)
                 self._holder = self._holder._replace(token=token)
                 self._store(transaction)
                 return True
@@ -92,6 +94,7 @@ class Lock:
             # The lifetime counts from the commit, so it cannot end before a lifetime from now.
             self._renewed = time.monotonic()
             with surviving_outages(self._name):
+                # A token must survive a power loss, whatever the database's own durability is.
                 return self._db.transact(body, durability="disk")
 
     def _renew(self, transaction: firn.Transaction) -> bool:

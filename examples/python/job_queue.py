@@ -143,7 +143,7 @@ def main() -> None:
     arguments = parse_arguments()
     with concurrent.futures.ThreadPoolExecutor(getattr(arguments, "threads", 1)) as pool:
         # Closing the database also stops the workers after Ctrl-C.
-        with firn.open(arguments.location, durability="disk") as db:
+        with firn.open(arguments.location) as db:
             queue = Queue(db)
             if arguments.action == "add":
                 queue.add(arguments.name, arguments.command)

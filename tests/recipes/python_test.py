@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Python's recipes, on a directory and on a server."""
+import asyncio
 import concurrent.futures
 import json
 import os
@@ -16,7 +17,7 @@ from fenced_lock import Holder, Lock, LockLost, holder_key, read_holder, token_k
 from leader_election import lead, leaders
 from pages import Shell, sections
 from programs import save_files
-from rate_limiter import allow
+from rate_limiter import allow, allow_async
 from secondary_index import Product, delete_product, find_products, put_product
 from waiting import SECONDS_MAX, until
 
@@ -121,6 +122,16 @@ def test_the_release_of_an_expired_lock_ends_its_token(db):
         db.transact(lock.check)
 
 
+def test_tokens_outlast_the_lifetime_of_their_keyspace(db):
+    locks = db.keyspace("locks", expire_after=0.05)
+    with Lock(locks, "a", "first", HOUR) as first:
+        pass
+    locks["marker"] = ""
+    until(lambda: "marker" not in locks, "the keyspace's lifetime")
+    with Lock(locks, "a", "second", HOUR) as second:
+        assert second.token > first.token
+
+
 def test_a_leader_runs_again_after_a_lost_term_and_resigns_when_its_work_is_done(db, pool):
     def work(term):
         (term.lost if term.token == 1 else is_done).wait(SECONDS_MAX)
@@ -139,6 +150,14 @@ def test_a_leader_runs_again_after_a_lost_term_and_resigns_when_its_work_is_done
 def test_a_limiter_admits_exactly_its_limit(db, pool):
     assert sum(pool.map(lambda _: allow(db, "ann", 25, HOUR), range(80))) == 25
     assert allow(db, "bob", 1, HOUR) and not allow(db, "eve", 0, HOUR)
+
+
+def test_a_limiter_works_under_asyncio(location):
+    async def ask():
+        async with firn.aio.open(location) as db:
+            return await asyncio.gather(*(allow_async(db, "ann", 25, HOUR) for _ in range(80)))
+
+    assert sum(asyncio.run(ask())) == 25
 
 
 def test_a_window_ends_however_many_requests_arrive(db):
