@@ -21,6 +21,7 @@
 #include "db/read/expiry_margin.h"
 #include "db/read/snapshot_handle.h"
 #include "db/version/local_read_scope.h"
+#include "db/write/add_check.h"
 #include "db/write/insert_operation.h"
 #include "wal/operations.h"
 
@@ -84,12 +85,14 @@ class LocalTransaction final : public internal::OpenTransaction {
     }
     InsertionQueue insertions(*own_writes);
     const Result<void> valid =
-        VisitOperations(placed->operations, [&](const BatchOperation& operation) -> Result<void> {
+        VisitOperations(placed->operations, [&](BatchOperation operation) -> Result<void> {
+          const std::string add = IsAdd(operation) ? AsUncommittedAdd(operation.value) : "";
+          operation.value = add.empty() ? operation.value : add;
           last_own = last_own.Next();
           InsertOperation(operation, last_own, insertions, {.clock = engine->clock()});
+          insertions.Drain();
           return {};
         });
-    insertions.Drain();
     if (failure && !valid) {  // With its keyspace's prefix, a key is too long.
       failure = Error{ErrorCode::kInvalidArgument, valid.error().context};
     }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/printable.h"
 #include "format/addition.h"
@@ -116,6 +117,7 @@ class PartApplier {
         ApplyPending();
         value_.bytes = Sum(value_.bytes ? *value_.bytes : std::string_view(), part);
         return true;
+      case OperandKind::kUncommittedAdd: ApplyPending(); return AddChecked(part);
       case OperandKind::kAppend:
         ApplyPending();
         (value_.bytes ? *value_.bytes : value_.bytes.emplace()).append(part);
@@ -130,7 +132,22 @@ class PartApplier {
     }
   }
 
+  const Result<void>& refusal() const { return refusal_; }
+
  private:
+  bool AddChecked(std::string_view number) {
+    const Result<Addition> addition =
+        context_.skips_value
+            ? Addition{}
+            : DecideAdd(UserKeyOf(context_.key), value_.bytes, IntegerOrZero(number));
+    if (!addition) {
+      refusal_ = addition.error();
+      return false;
+    }
+    value_.bytes = std::to_string(addition->sum);
+    return true;
+  }
+
   void Merge(std::string_view operand) {
     value_.bytes = context_.merge_operator->merge(UserKeyOf(context_.key), value_.bytes, operand);
   }
@@ -138,6 +155,7 @@ class PartApplier {
   MergeResult& value_;
   const MergeContext& context_;
   PairwiseFolder pending_;
+  Result<void> refusal_;
 };
 
 }  // namespace
@@ -147,6 +165,11 @@ std::string EncodeOperand(OperandKind kind, std::string_view operand) {
 }
 
 bool HasTimes(std::string_view operand) { return (FlagsOf(operand) & kHasTimes) != 0; }
+
+std::string AsUncommittedAdd(std::string_view operand) {
+  const int flags = static_cast<int>(OperandKind::kUncommittedAdd) | (FlagsOf(operand) & kHasTimes);
+  return std::string(1, static_cast<char>(flags)).append(operand.substr(1));
+}
 
 std::string WithWriteTime(std::string_view operand, UnixTime written) {
   Operand parsed = Parse(operand);
@@ -195,6 +218,7 @@ Result<void> ApplyOperands(MergeResult& value, std::span<const std::string_view>
     if (!VisitParts(operand, context.now, [&](UnixTime written, std::string_view part) {
           return applier.Apply(operand, written, part);
         })) {
+      FIRN_TRY(applier.refusal());
       return Error{ErrorCode::kUnsupported,
                    "key \"" + Printable(UserKeyOf(context.key), 64) +
                        "\": no merge operator: reopen the database with Callbacks::merge set"};

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Merge operands and operators. Database::Merge, Add and Append change a value without reading it,
-// by writing an operand in a kMerge entry. A read applies all operands above the value, oldest
-// first. Few remain, because flushes and compactions fold them, and a write folds its operand
-// immediately if the memtable has the value.
+// Merge operands and operators. Database::Merge, Add and Append change a value by writing an
+// operand in a kMerge entry. A read applies all operands above the value, oldest first. Few remain,
+// because flushes and compactions fold them, and a write folds its operand immediately if the
+// memtable has the value. An add is checked before it is written (addition.h), and never again.
 //
 // An operand records its write time (docs/internals/format/operands.md). Whenever it is applied, it
 // changes an expiring value if it was written before the expiry, and starts a new value otherwise.
@@ -28,8 +28,11 @@ namespace firn {
 // The low bits of an operand's first byte. Never renumber.
 enum class OperandKind : std::uint8_t {
   kFunction = 0,  // For Callbacks::merge.
-  kAdd = 1,       // A number as text.
+  kAdd = 1,       // A number as text. Wraps around, and takes any other value for 0.
   kAppend = 2,
+  // Never stored. An add among a transaction's own writes, which fails a read as it would fail the
+  // commit.
+  kUncommittedAdd = 0x3E,
 };
 
 // Encodes an operand without timestamps, as in a WriteBatch.
@@ -41,6 +44,8 @@ std::string WithLifetime(std::string_view operand, std::chrono::milliseconds lif
 std::optional<std::chrono::milliseconds> LifetimeOf(std::string_view operand);
 std::optional<UnixTime> WriteTimeOf(std::string_view operand);
 bool HasTimes(std::string_view operand);
+// Turns an operand of kind kAdd into one of kind kUncommittedAdd.
+std::string AsUncommittedAdd(std::string_view operand);
 
 // The user's original operand. Not valid for combined operands.
 struct PlainOperand {
@@ -60,6 +65,7 @@ struct MergeResult {
 
   // `kind` must not be kMerge.
   static MergeResult Of(Kind kind, std::string_view stored);
+  bool operator==(const MergeResult&) const = default;
   bool IsExpired(UnixTime now) const { return expires && *expires <= now; }
   bool IsLive(UnixTime now) const { return bytes && !IsExpired(now); }
 
@@ -72,10 +78,12 @@ struct MergeResult {
 struct MergeContext {
   std::string_view key{};  // As stored; the operator receives the user's key.
   const MergeOperator* merge_operator = nullptr;
-  UnixTime now{0};  // The write time of operands from earlier releases, which carry none.
+  UnixTime now{0};           // The write time of operands from earlier releases, which carry none.
+  bool skips_value = false;  // The bytes are missing, and only presence and expiry matter.
 };
 
-// Applies the operands from last to first. Fails with kUnsupported if one needs a missing operator.
+// Applies the operands from last to first. Fails with kUnsupported if one needs a missing operator,
+// and like DecideAdd for a kUncommittedAdd.
 Result<void> ApplyOperands(MergeResult& value, std::span<const std::string_view> newest_first,
                            const MergeContext& context);
 

@@ -45,6 +45,7 @@ Result<MergeResult> OperandChain::ApplyTo(const Found& base, const ValueContext&
     // No operator can delete a key or change its expiry, so this one finds the same keys.
     discarding.merge = [](auto&&...) { return std::string(); };
     merge.merge_operator = &discarding;
+    merge.skips_value = true;
   } else if (context.merges != nullptr) {
     merge.merge_operator = context.merges->FindOperator(lookup_.key);
   }

@@ -180,6 +180,7 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
       view.version = versions_->version();
       if (change.ingested_at) {  // A bulk load fills ranges that later scans may have found empty.
         view.skip_cache = std::make_shared<TombstoneSkipCache>();
+        ++view.bulk_loads;
       }
       if (HasLevel0MovedDown(before, *view.version)) {
         view.scan_counters = std::make_shared<ScanCounters>();
@@ -187,6 +188,7 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
       view.oldest_readable = std::max(view.oldest_readable, change.oldest_readable);
       if (change.drops_oldest_frozen) {
         view.frozen_newest_first.pop_back();
+        ++view.flushed_memtables;
       }
     });
     // Writes are paused. No snapshot gets the load with the old sequence, or the new one without.

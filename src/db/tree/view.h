@@ -47,6 +47,9 @@ struct View final : ReadOwner {
   // Versions hidden from readers at or above this sequence may be gone. A reader without a snapshot
   // that chose an older sequence takes this one (docs/internals/invariants.md I-E2).
   SequenceNumber oldest_readable;
+  // How many of each have reached the tables since the writer opened the database.
+  std::uint64_t flushed_memtables = 0;
+  std::uint64_t bulk_loads = 0;
   // Set while a reader cannot follow its writer. Every read of this View fails with it.
   std::shared_ptr<const Error> follow_error;
   // Shared by all Views between two bulk loads.

@@ -19,6 +19,8 @@
 
 namespace firn {
 
+class AddCheck;
+
 // Extra fields for a write by a replica, which is the only writer.
 struct ReplicaWrite {
   SequenceNumber first_sequence;  // Must exceed all earlier sequences.
@@ -42,12 +44,14 @@ struct CommitRequest {
   // Allows stalls and throttling. If false, memtables may exceed their limit.
   bool may_wait = true;
   bool requires_log_sync = false;  // Invisible until the log is synced.
-  bool is_replayed = false;        // Its operands have their write times already.
+  bool is_replayed = false;        // Its operands have their write times, and are not checked.
   bool bypasses_gate = false;      // A transaction cannot hold it back (write_gate.h).
   const std::function<Result<void>()>* exclusive = nullptr;
 
   std::uint32_t range_deletes = 0;
   bool has_operands = false;
+  bool has_adds = false;
+  AddCheck* adds = nullptr;  // Set by the WritePath if it has adds, unless it is replayed.
   // The keyspaces written to. If any was dropped, nothing is written.
   std::span<const std::shared_ptr<internal::Keyspace>> keyspaces{};
 
@@ -58,7 +62,7 @@ struct CommitRequest {
   Result<void> result;
   std::uint64_t visible_sequence = 0;  // The write is visible from this sequence; 0: already is.
   std::int64_t sum = 0;                // Of its last add, unless it is replayed.
-  bool must_retry = false;             // Not written: the memtable is full, or writes are paused.
+  bool must_retry = false;             // Not written: for lack of memory or of values, or a pause.
   bool is_held_back = false;           // Not written: the writer must pass the WriteGate.
 
   // Returns null if no keyspace was dropped.

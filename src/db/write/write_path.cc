@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/printable.h"
+#include "db/write/add_check.h"
 #include "db/write/change_log.h"
 #include "db/write/insert_operation.h"
 #include "db/write/keyspaces.h"
@@ -59,12 +60,12 @@ std::size_t CountForOneRecord(CommitQueue::Group requests) {
   std::size_t bytes = 0;
   for (const CommitRequest* request : requests) {
     // Non-durable writes are visible immediately, durable ones only after the sync.
-    const bool is_first = count == 0;  // The first precondition is already checked.
+    const bool is_first = count == 0;  // The first request is already checked.
     if (request->user_bytes() >= kChargedBytesMin) {
       return std::max<std::size_t>(count, 1);
     }
     if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
-        (request->precondition != nullptr && !is_first) ||
+        ((request->precondition != nullptr || request->adds != nullptr) && !is_first) ||
         (request->requires_log_sync && !requires_log_sync) ||
         (bytes > 0 && bytes + MemtableBytesOf(*request) > kRecordBytesSoft)) {
       break;
@@ -125,6 +126,7 @@ Result<void> CheckOperations(CommitRequest& request) {
   const Result<void> valid =
       VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
         request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
+        request.has_adds = request.has_adds || (request.has_operands && IsAdd(operation));
         if (operation.kind == Kind::kRangeDelete) {
           ++request.range_deletes;
           if (!operation.reaches_end && operation.value < operation.key) {
@@ -250,8 +252,14 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   const std::size_t bytes = stamps ? stamped.size() : request.user_bytes();
 
   request.operations = stamps ? std::string_view(stamped) : operations;
+  std::optional<AddCheck> adds;
+  if (stamps && request.has_adds) [[unlikely]] {
+    request.adds = &adds.emplace(setup_, tree_.view(), stamped);
+    adds->ReadValues();
+  }
   const Result<void> committed = CommitWhenRoom(request);
   request.operations = operations;
+  request.adds = nullptr;
   FIRN_TRY(committed);
 
   if (!request.result) [[unlikely]] {
@@ -263,6 +271,9 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   if (request.visible_sequence > 0 && !publisher_.IsVisible(request.visible_sequence))
       [[unlikely]] {
     FIRN_TRY(publisher_.Await(request.visible_sequence));
+  }
+  if (adds) [[unlikely]] {  // Like a sum, a refusal waits for the writes that it reveals.
+    FIRN_TRY(adds->refusal());
   }
   if (uses_.controller.under_pressure() && request.may_wait) [[unlikely]] {
     ThrottleWriter(bytes);
@@ -297,10 +308,14 @@ inline Result<void> WritePath::TryCommit(CommitRequest& request, Stall& stall) {
   return {};
 }
 
-// Repeats the commit for as long as it lacks memory, or finds writes paused.
+// Repeats the commit for as long as it lacks memory or values, or finds writes paused.
 Result<void> WritePath::RetryCommit(CommitRequest& request, Stall& stall) {
   while (request.must_retry) {
     FIRN_TRY(AwaitResume());
+    if (request.adds != nullptr && request.adds->needs_values()) {
+      stall.turn.reset();  // Other stalled writers must not wait for this read.
+      request.adds->ReadValues();
+    }
     FIRN_TRY(TryCommit(request, stall));
   }
   return {};
@@ -332,7 +347,8 @@ void WritePath::Commit(CommitRequest& own) {
       first.is_held_back = true;
     } else if (const auto* dropped = first.FindDropped()) {
       first.result = DroppedKeyspace(*dropped);
-    } else if (MeetsPrecondition(first)) {
+    } else if (const std::string_view operations = first.operations;
+               MeetsPrecondition(first) && (first.adds == nullptr || PassesAddCheck(first))) {
       done = CountForOneRecord(requests);
       if (has_holds) [[unlikely]] {
         done = 1 + CountUnheld(gate_, requests.subspan(1, done - 1));
@@ -342,9 +358,32 @@ void WritePath::Commit(CommitRequest& own) {
           request->result = committed;
         }
       }
+      first.operations = operations;  // Without the puts of the AddCheck, in case it is repeated.
     }
     requests = done < requests.size() ? requests.subspan(done) : queue_.Next(own);
   }
+}
+
+// If not, the request is not written. It must be repeated, or its AddCheck has the refusal.
+bool WritePath::PassesAddCheck(CommitRequest& request) {
+  const std::optional<std::string_view> operations = request.adds->Decide(HasOpenBulkLoad());
+  if (!operations) {
+    request.must_retry = request.adds->needs_values();
+    request.visible_sequence = request.must_retry ? 0 : last_sequence_;
+    return false;
+  }
+  request.operations = *operations;
+  request.sum = request.adds->last_sum();
+  return true;
+}
+
+// Whether a load may still join the tree below the next write. With a change log, none ever does.
+bool WritePath::HasOpenBulkLoad() {
+  if (last_bulk_load_.value != 0 && (setup_.options.change_retention().count() > 0 ||
+                                     uses_.snapshots.BeforeBulkLoads() >= last_bulk_load_)) {
+    last_bulk_load_ = {};
+  }
+  return last_bulk_load_.value != 0;
 }
 
 // Waits for the transactions that hold the request back, and commits it. They may be stalled behind
@@ -543,8 +582,12 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
   InsertionQueue insertions(*active_);
   const Result<void> decoded =
       VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
-        InsertOperation(operation, {++last_sequence_}, insertions,
-                        {.clock = setup_.scheduler().clock(), .view = &tree_.view()});
+        const SequenceNumber sequence{++last_sequence_};
+        if (request.adds == nullptr || !IsAdd(operation) ||
+            !request.adds->InsertSum(operation.key, sequence, insertions)) {
+          InsertOperation(operation, sequence, insertions,
+                          {.clock = setup_.scheduler().clock(), .view = &tree_.view()});
+        }
         return {};
       });
   insertions.Drain();
@@ -811,7 +854,7 @@ Result<void> WritePath::FlushSoon() {
 Result<SequenceNumber> WritePath::ReserveSequence() {
   SequenceNumber reserved;
   const std::function<Result<void>()> note = [&]() -> Result<void> {
-    reserved = {last_sequence_ + 1};
+    last_bulk_load_ = reserved = {last_sequence_ + 1};
     return active_->empty() ? Result<void>() : SwitchMemtable();
   };
   const std::string nothing = NoOperation();

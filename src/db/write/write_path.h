@@ -143,6 +143,8 @@ class WritePath {
   void StopUnlessFull(const Error& error);
 
   // Commit leader only.
+  bool PassesAddCheck(CommitRequest& request);
+  bool HasOpenBulkLoad();
   Result<void> CommitRecord(Requests requests);
   Result<bool> MakeRoom(Requests requests);
   Result<void> TakeDiskSpace(const CommitRequest& request);
@@ -191,6 +193,7 @@ class WritePath {
   WalNumber charged_segment_;
   std::uint64_t last_memtable_user_bytes_ = 0;  // In the last one that was full.
   std::uint64_t last_sequence_ = 0;
+  SequenceNumber last_bulk_load_;  // Its reserved sequence, or 0 if all loads have ended.
   AppliedPoint applied_;
   bool is_closing_ = false;
   bool closed_ = false;
