@@ -60,7 +60,8 @@ class BulkLoad {
   // Like Put, with the effect of WriteOptions::expire_after. The lifetime begins at this call.
   Result<void> PutWithExpiry(std::string_view key, std::string_view value,
                              std::chrono::milliseconds expire_after);
-  // Flushes the memtables and commits the load. Must be the last call, even if it fails.
+  // Flushes the memtables and commits the load. With a WAL, it syncs the load before that becomes
+  // visible, whatever Options::durability is. Must be the last call, even if it fails.
   Result<void> Finish();
 
  private:

@@ -231,7 +231,10 @@ class LoadCommit {
     request.operations = operations;
     request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
     request.bypasses_gate = true;  // CommitLoad has passed it.
-    return target_.engine->Write(request, {});
+    // Like an ingested load, it is visible only once it is durable.
+    const bool has_log = state_.setup.options.wal;
+    return target_.engine->Write(
+        request, {.durability = has_log ? Durability::kDisk : Durability::kProcess});
   }
 
   const BulkLoadTarget& target_;

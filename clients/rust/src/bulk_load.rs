@@ -74,17 +74,11 @@ impl<'a> BulkLoad<'a> {
         })
     }
 
-    /// Commits the load, which replaces existing values. If the keyspace's handle has
-    /// [`Disk`](crate::Durability::Disk), it then syncs the database. The values are visible before
-    /// that sync, and stay so if it fails.
+    /// Commits the load, which replaces existing values. With a WAL, they are synced before they
+    /// become visible, whatever the durability is.
     pub fn finish(mut self) -> Result<()> {
         // SAFETY: The load is live, and this is its last call.
-        self.call(|raw| unsafe { check(ffi::firn_bulk_load_finish(raw)) })?;
-        // The engine writes some small loads to the log, with the database's default durability.
-        if self.keyspace.settings().requires_sync() {
-            self.keyspace.sync_database()?;
-        }
-        Ok(())
+        self.call(|raw| unsafe { check(ffi::firn_bulk_load_finish(raw)) })
     }
 
     fn call(&mut self, call: impl FnOnce(*mut ffi::firn_bulk_load) -> Result<()>) -> Result<()> {

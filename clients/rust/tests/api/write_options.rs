@@ -165,15 +165,15 @@ fn transact_syncs_if_its_last_attempt_wrote_through_a_durable_handle() -> Result
 }
 
 #[test]
-fn a_bulk_load_through_a_durable_handle_is_synced() -> Result<()> {
+fn a_bulk_load_is_synced_with_either_durability() -> Result<()> {
     let (_folder, db) = on_disk();
-    for (durability, syncs) in [(Durability::Process, false), (Durability::Disk, true)] {
+    for durability in [Durability::Process, Durability::Disk] {
         let handle = db.with(WriteOptions::new().durability(durability));
         let mut load = db.bulk_load_into(&handle)?;
         load.put("k", "")?;
         db.put("other", "")?;
         let _snapshot = db.snapshot(); // Makes the engine write the load to the log.
-        assert_eq!(is_synced(&db, || load.finish()), syncs);
+        assert!(is_synced(&db, || load.finish()));
     }
     Ok(())
 }
