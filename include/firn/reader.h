@@ -16,9 +16,10 @@
 // changes no file, so it needs only read permission, and the writer never waits for it. It follows
 // the writer through flushes, compactions, restarts and crashes, and also opens without a writer.
 //
-// It sees a write once it is in the log, so a power loss or a failed sync can undo a write that it
-// has returned. If the writer has no WAL, it sees writes at their flush, which Database::Sync does.
-// Its reads fail once it has failed to follow for five seconds, or its database has been replaced.
+// It sees a kDisk write only after its sync, and a kProcess write once it is in the log. If the
+// writer ends between a write and its sync, the reader sees that write, as the next open will. If
+// the writer has no WAL, it sees writes at their flush, which Database::Sync does. Its reads fail
+// once it has failed to follow for five seconds, or its database has been replaced.
 //
 // A reader keeps a descriptor for each table and blob file of its current state, its snapshots and
 // its iterators, so that those files stay readable after the writer deletes them.
@@ -86,8 +87,8 @@ struct ReaderStatus {
 // release it soon. A reader that is stopped or does not poll keeps them too.
 //
 // Run readers on the writer's machine, because a network file system may show the writer's files
-// late or out of order. If the writer has a local limit on disk space, follow its archive instead
-// (firn/archive_reader.h).
+// late or out of order. On such a file system, readers also see kDisk writes before their sync. If
+// the writer has a local limit on disk space, follow its archive instead (firn/archive_reader.h).
 //
 // With a cluster's URL, a Reader is a read-only handle that never lags, unless the URL asks for a
 // mirror.

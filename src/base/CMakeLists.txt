@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(base
-  SOURCES backoff.cc clock.cc crc.cc duration.cc elapsed_time.cc epoch.cc fork.cc hash.cc mutex.cc
-    page.cc page_advice.cc platform.cc printable.cc random.cc result.cc striped_counters.cc write_id.cc write_outcome.cc
+  SOURCES backoff.cc clock.cc crc.cc duration.cc elapsed_time.cc epoch.cc event_count.cc fork.cc
+    hash.cc mutex.cc page.cc page_advice.cc platform.cc printable.cc random.cc result.cc
+    striped_counters.cc write_id.cc write_outcome.cc
     text/ascii.cc text/base64.cc text/byte_size.cc text/hex.cc text/percent.cc text/timestamp.cc
     text/url_secrets.cc
   LINKS PkgConfig::xxhash Threads::Threads $<$<PLATFORM_ID:Darwin>:iconv>)

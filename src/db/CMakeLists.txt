@@ -16,9 +16,9 @@ if(FIRN_TESTS)
       tree/tombstone_skip_cache_test.cc tree/tree_test.cc tree/view_test.cc
       version/level_sizing_test.cc write/commit_queue_test.cc
       write/flush_cut_test.cc write/flusher_test.cc write/key_set_test.cc write/publisher_test.cc
-      write/write_gate_test.cc write/write_path_test.cc
+      write/sync_group_test.cc write/write_gate_test.cc write/write_path_test.cc
     LINKS firn_db
     SLOW EndlessLoad.* OpeningAhead.KeepsWholeOnly*
     CONCURRENT BackpressureOnThreads.* BusyWritersOnThreads.* CommitQueue.* CurrentView.* Publisher.*
-      CachedReadsTest.*Writer OnACluster.* WriteGateOrder.*)
+      CachedReadsTest.*Writer OnACluster.* SyncGroup*.* WriteGateOrder.*)
 endif()

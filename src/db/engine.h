@@ -82,6 +82,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   // A reader fails these with kReadOnly.
   virtual Result<void> Write(CommitRequest& request, const WriteOptions& options) = 0;
+  // Makes independent writes in this order, with one sync. It leaves out any that would delay the
+  // others, because it needs a flush, a cold value or a held key. A reader leaves out all.
+  virtual void WriteTogether(std::span<JoinedWrite* const> /*writes*/) {}
   virtual Result<void> Sync() = 0;
   virtual Result<BulkLoad> BeginBulkLoad(std::shared_ptr<internal::Keyspace> keyspace) = 0;
   virtual Result<FlushResult> Flush() = 0;

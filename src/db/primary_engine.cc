@@ -417,6 +417,12 @@ Result<void> PrimaryEngine::Write(CommitRequest& request, const WriteOptions& op
   return state_.IsOpen() ? writes_.Write(request, options) : state_.ClosedError();
 }
 
+void PrimaryEngine::WriteTogether(std::span<JoinedWrite* const> writes) {
+  if (state_.IsOpen()) {
+    writes_.WriteTogether(writes);
+  }
+}
+
 Result<void> PrimaryEngine::Sync() {
   return state_.IsOpen() ? writes_.Sync() : state_.ClosedError();
 }

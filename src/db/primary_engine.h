@@ -66,6 +66,7 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   Result<void> Start(Recovered recovered);
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options) override;
+  void WriteTogether(std::span<JoinedWrite* const> writes) override;
   Result<void> Sync() override;
   Result<BulkLoad> BeginBulkLoad(Keyspaces::Reference keyspace) override;
   Result<FlushResult> Flush() override;

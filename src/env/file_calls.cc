@@ -30,6 +30,15 @@ namespace {
 
 off_t AsOffset(std::uint64_t bytes) { return static_cast<off_t>(bytes); }
 
+struct flock RangeLock(short type, std::uint64_t begin, std::uint64_t end) {
+  struct flock lock{};
+  lock.l_type = type;
+  lock.l_whence = SEEK_SET;
+  lock.l_start = AsOffset(begin);
+  lock.l_len = AsOffset(end - begin);
+  return lock;
+}
+
 // Converts the result of a call that returns its error number.
 [[maybe_unused]] int ResultOf(int error_number) {
   errno = error_number;
@@ -41,6 +50,23 @@ off_t AsOffset(std::uint64_t bytes) { return static_cast<off_t>(bytes); }
 bool IsUnsupported(int error_number) {
   constexpr int kNumbers[] = {ENOSYS, ENOTSUP, EOPNOTSUPP};  // The last two differ on macOS.
   return std::ranges::count(kNumbers, error_number) > 0;
+}
+
+int SetRangeLock(int file, std::uint64_t begin, std::uint64_t end, bool is_locked) {
+  struct flock request = RangeLock(is_locked ? F_RDLCK : F_UNLCK, begin, end);
+  return ::fcntl(file, F_OFD_SETLK, &request);
+}
+
+// The system names any one lock, so this searches below it again.
+std::uint64_t FindRangeLock(int file, std::uint64_t begin, std::uint64_t end) {
+  while (begin < end) {
+    struct flock found = RangeLock(F_WRLCK, begin, end);
+    if (::fcntl(file, F_OFD_GETLK, &found) != 0 || found.l_type == F_UNLCK) {
+      break;
+    }
+    end = std::max(begin, static_cast<std::uint64_t>(found.l_start));
+  }
+  return end;
 }
 
 // Calls that both systems have, under different names.
@@ -173,6 +199,12 @@ bool OverwritesInPlace(int file) {
   return magic == kExt4Magic || magic == kXfsMagic;
 }
 
+bool IsOnNetwork(int file) {
+  // NFS, the two of SMB, Ceph, 9P and FUSE.
+  constexpr long kMagics[] = {0x6969, 0xFF534D42, 0xFE534D42, 0x00C36400, 0x01021997, 0x65735546};
+  return std::ranges::contains(kMagics, FileSystemMagic(file));
+}
+
 ssize_t ReadIfCached(int file, std::uint64_t offset, std::span<char> out) {
   const iovec buffer{.iov_base = out.data(), .iov_len = out.size()};
   return ::preadv2(file, &buffer, 1, AsOffset(offset), RWF_NOWAIT);
@@ -197,6 +229,7 @@ int RenameNoReplace(const char* /*from*/, const char* /*to*/) { return ResultOf(
 char* MapForAppends(int /*file*/, std::uint64_t /*length*/) { return nullptr; }
 bool GuaranteesAllocation(int /*file*/) { return false; }
 bool OverwritesInPlace(int /*file*/) { return false; }
+bool IsOnNetwork(int /*file*/) { return false; }
 
 ssize_t ReadIfCached(int /*file*/, std::uint64_t /*offset*/, std::span<char> /*out*/) {
   return ResultOf(ENOSYS);

@@ -44,6 +44,15 @@ bool GuaranteesAllocation(int file);
 // systems, and assumed to be false on unknown ones.
 bool OverwritesInPlace(int file);
 
+// Whether a call may need a round trip to a server.
+bool IsOnNetwork(int file);
+
+// Sets or clears a shared lock on a range, which belongs to the open file. It never waits.
+int SetRangeLock(int file, std::uint64_t begin, std::uint64_t end, bool is_locked);
+// Returns the lowest offset in [begin, end) that another open file has locked. Returns `end` if
+// there is none, or if the file system has no locks.
+std::uint64_t FindRangeLock(int file, std::uint64_t begin, std::uint64_t end);
+
 // Hints about reads. They never block.
 void DisableReadahead(int file);
 void StartReadahead(int file, std::uint64_t offset, std::uint64_t length);

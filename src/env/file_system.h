@@ -23,6 +23,12 @@
 
 namespace firn {
 
+// Numbers below 2^63 that a log file can mark for its readers. The range must not be empty.
+struct MarkRange {
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+};
+
 // A random-access file. Thread-safe.
 class ReadableFile {
  public:
@@ -43,6 +49,8 @@ class ReadableFile {
     const Result<std::size_t> count = Read(offset, out);
     return count && *count == out.size();
   }
+  // Returns the lowest number in `range` that a LogFile of this file has marked, or `range.end`.
+  virtual Result<std::uint64_t> FindMark(MarkRange range) const { return range.end; }
 };
 
 // A sequentially written file, for tables and manifests. Appends may be buffered until Sync or
@@ -88,6 +96,11 @@ class LogFile {
   virtual Result<void> Sync() = 0;
   virtual std::uint64_t capacity() const = 0;
   virtual void Prepare(std::uint64_t offset) { static_cast<void>(offset); }
+  // Hints that a Sync follows the committed range, so that the device can begin to write it.
+  virtual void WillSync(std::uint64_t /*offset*/, std::size_t /*length*/) {}
+  // Sets or clears marks, which all processes see until this object or its process ends. They are
+  // not stored, and delay nobody. Does nothing on a file system that lacks them. Thread-safe.
+  virtual void SetMarks(MarkRange /*range*/, bool /*is_marked*/) {}
 };
 
 // Holds an exclusive lock until destroyed.

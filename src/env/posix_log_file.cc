@@ -98,6 +98,7 @@ class PwriteLogFile final : public LogFile {
       : path_(std::move(path)),
         descriptor_(std::move(descriptor)),
         capacity_(capacity),
+        has_marks_(!IsOnNetwork(descriptor_.get())),
         prewrite_policy_(OverwritesInPlace(descriptor_.get()) ? capacity : 0) {}
 
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
@@ -118,6 +119,17 @@ class PwriteLogFile final : public LogFile {
   }
   std::uint64_t capacity() const override { return capacity_; }
 
+  // It leaves an error of the device for Sync to report.
+  void WillSync(std::uint64_t offset, std::size_t length) override {
+    StartWriteBack(descriptor_.get(), offset, length);
+  }
+
+  void SetMarks(MarkRange range, bool is_marked) override {
+    if (has_marks_) {
+      SetRangeLock(descriptor_.get(), range.begin, range.end, is_marked);
+    }
+  }
+
   // Only the writer calls this, so the zeros cannot overwrite a record (I-E10). They replace zeros,
   // so a failure loses nothing.
   void PrewriteAfter(std::uint64_t record_end) {
@@ -134,6 +146,7 @@ class PwriteLogFile final : public LogFile {
   const std::string path_;
   const Descriptor descriptor_;
   const std::uint64_t capacity_;
+  const bool has_marks_;  // A round trip for each would slow every synced write.
   LogBuffer buffer_;
   std::uint64_t lent_at_ = 0;
   PrewritePolicy prewrite_policy_;
@@ -187,6 +200,12 @@ class MappedLogFile final : public LogFile {
     return {};
   }
   std::uint64_t capacity() const override { return pwrite_file_.capacity(); }
+  void WillSync(std::uint64_t offset, std::size_t length) override {
+    pwrite_file_.WillSync(offset, length);
+  }
+  void SetMarks(MarkRange range, bool is_marked) override {
+    pwrite_file_.SetMarks(range, is_marked);
+  }
 
   void Prepare(std::uint64_t offset) override FIRN_EXCLUDES(mutex_) {
     UnmapFilled(committed_.load(std::memory_order_relaxed), kZerosBytes);

@@ -83,6 +83,7 @@ class PosixReadableFile final : public ReadableFile {
   Result<std::uint64_t> NextData(std::uint64_t offset) const override;
   void WillRead(std::uint64_t offset, std::uint64_t length) const override;
   bool TryRead(std::uint64_t offset, std::span<char> out) const override;
+  Result<std::uint64_t> FindMark(MarkRange range) const override;
 
   bool is_open() const { return (readers_.load(std::memory_order_relaxed) & kNotOpen) == 0; }
   std::uint64_t last_used() const { return last_used_.load(std::memory_order_relaxed); }
@@ -229,6 +230,12 @@ Result<std::uint64_t> PosixReadableFile::Size() const {
 }
 
 // lseek(2) moves the file position, but nothing else uses it.
+Result<std::uint64_t> PosixReadableFile::FindMark(MarkRange range) const {
+  FIRN_TRY(StartReading());
+  const Reading reading(*this);
+  return FindRangeLock(descriptor_.load(std::memory_order_relaxed), range.begin, range.end);
+}
+
 Result<std::uint64_t> PosixReadableFile::NextData(std::uint64_t offset) const {
   FIRN_TRY(StartReading());
   const Reading reading(*this);

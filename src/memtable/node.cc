@@ -2,8 +2,10 @@
 #include "memtable/node.h"
 
 #include <bit>
+#include <chrono>
 #include <cstring>
 #include <new>
+#include <thread>
 
 #include "format/entry.h"
 #include "memtable/record.h"
@@ -111,5 +113,7 @@ void WalkVersions(const Arena& arena, const KeyRecord& record, SequenceNumber as
     visit(record.first());
   }
 }
+
+void SleepForWriter() { std::this_thread::sleep_for(std::chrono::microseconds(1)); }
 
 }  // namespace firn

@@ -74,17 +74,19 @@ static_assert(sizeof(Node) == 13 * 64 && sizeof(InnerNode) == 17 * 64);
 
 inline void PrefetchNode(const Node* node) { PrefetchLines(node, sizeof(Node)); }
 
-// Spins while the version is odd: usually for a few dozen stores, or for a time slice if the writer
-// was preempted.
+// Lets a writer run that was preempted. A yield could cost a whole time slice on a busy core.
+[[gnu::cold]] void SleepForWriter();
+
+// Waits while the version is odd, which usually lasts for a few dozen stores.
 inline std::uint32_t StableVersion(const Node& node) {
-  constexpr int kSpinsMax = 128;
+  constexpr int kSpinsMax = 4096;
   for (int spins = 0;; ++spins) {
     const std::uint32_t version = node.version.load(std::memory_order_acquire);
     if ((version & 1) == 0) [[likely]] {
       return version;
     }
     if (spins >= kSpinsMax) {
-      std::this_thread::yield();
+      SleepForWriter();
     }
   }
 }

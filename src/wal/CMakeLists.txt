@@ -6,7 +6,7 @@ firn_part(wal
 if(FIRN_TESTS)
   firn_test(wal_test SHARDS 2
     SOURCES large_record_test.cc log_crash_test.cc log_format_test.cc log_replay_test.cc
-      log_salvage_test.cc log_test.cc operations_test.cc segment_pool_test.cc sync_group_test.cc
+      log_salvage_test.cc log_test.cc operations_test.cc segment_pool_test.cc
     LINKS firn_wal
     SLOW ThreeSegments.*AtAnyByte*
     CONCURRENT */LargeRecords.* */LogWays.* */PosixLogWays.* Damage.* LogSync.* PreparedSegments.*

@@ -14,7 +14,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstring>
-#include <thread>
 #include <utility>
 
 #include "base/check.h"
@@ -212,8 +211,8 @@ Result<WalNumber> Log::StartSegment(std::uint64_t record_bytes) {
   }
   FIRN_TRY_ASSIGN(wal::SegmentPool::Taken taken,
                   pool_.Take(kFirstRecord + record_bytes + kRecordHeaderBytes));
-  auto segment = std::make_shared<Segment>(
-      Segment{taken.number, std::move(taken.file), header.predecessor.position});
+  auto segment =
+      std::make_shared<Segment>(taken.number, std::move(taken.file), header.predecessor.position);
   const std::uint64_t synced = synced_.load(std::memory_order_acquire);
   header.number = segment->number;
   header.capacity = segment->file->capacity();
@@ -289,12 +288,38 @@ Result<void> Log::WriteLargeRecord(const RecordHeader& header,
   return {};
 }
 
-Result<void> Log::Append(SequenceNumber first, std::span<const std::string_view> parts) {
-  return AppendRecord(static_cast<RecordKind>(setup_.content), first, parts);
+Result<void> Log::Append(SequenceNumber first, std::span<const std::string_view> parts,
+                         bool awaits_sync) {
+  return AppendRecord(static_cast<RecordKind>(setup_.content), first, parts, awaits_sync);
+}
+
+void Log::WillSync() {
+  const std::uint64_t synced = std::max(synced_position(), current_->start) - current_->start;
+  if (synced < offset_) {
+    current_->file->WillSync(synced, offset_ - synced);
+  }
+}
+
+// The marks reach to the end of the segment, so a run of durable records sets them only once.
+void Log::MarkRest(bool awaits_sync) {
+  const std::uint64_t first = wal::MarkOf({current_->number, 0});
+  current_->file->SetMarks({first + offset_, first + wal::kMarksPerSegment}, awaits_sync);
+  current_->marks_rest = awaits_sync;
+  current_->has_marks.store(true, std::memory_order_relaxed);
+}
+
+void Log::ClearMarks(const Round& round) {
+  for (const auto& segment : round.segments) {
+    if (segment->has_marks.load(std::memory_order_relaxed) && round.covers > segment->start) {
+      const std::uint64_t first = wal::MarkOf({segment->number, 0});
+      const std::uint64_t synced = std::min(round.covers - segment->start, wal::kMarksPerSegment);
+      segment->file->SetMarks({first, first + synced}, false);
+    }
+  }
 }
 
 Result<void> Log::AppendRecord(RecordKind kind, SequenceNumber first,
-                               std::span<const std::string_view> parts) {
+                               std::span<const std::string_view> parts, bool awaits_sync) {
   FIRN_TRY(Failure());
   std::uint64_t length = 0;
   for (const std::string_view part : parts) {
@@ -306,6 +331,9 @@ Result<void> Log::AppendRecord(RecordKind kind, SequenceNumber first,
   const std::uint64_t reserve = kind == RecordKind::kMarker ? 0 : kRecordHeaderBytes;
   if (offset_ + bytes + reserve > current_->file->capacity()) [[unlikely]] {
     FIRN_TRY(StartSegment(bytes));
+  }
+  if (awaits_sync != current_->marks_rest) [[unlikely]] {
+    MarkRest(awaits_sync);
   }
   const std::uint64_t synced = synced_.load(std::memory_order_acquire);
   const std::uint64_t unsynced = end_position() - synced;
@@ -345,7 +373,7 @@ Result<void> Log::MarkSynced() {
       synced_.load(std::memory_order_acquire) < last_record_end_) {
     return {};
   }
-  return AppendRecord(RecordKind::kMarker, {}, {});
+  return AppendRecord(RecordKind::kMarker, {}, {}, /*awaits_sync=*/false);
 }
 
 Result<void> Log::SyncAll(const Segments& segments) {
@@ -371,9 +399,11 @@ Result<void> Log::Sync() {
   if (!is_leader) {
     return {};
   }
-  group_.AwaitOthers([] { std::this_thread::yield(); });
   const Round round = BeginRound();
   Result<void> synced = SyncAll(round.segments);
+  if (synced) {
+    ClearMarks(round);  // A reader that misses what on_first_sync reports would suspect damage.
+  }
   if (synced && round.first_record && setup_.on_first_sync) {
     setup_.on_first_sync(round.first_record->segment, round.first_record->first);
   }
@@ -394,7 +424,6 @@ void Log::EndSync(const Result<void>& result) {
 Result<void> Log::EndRound(const Round& round, Result<void> result) {
   MutexLock lock(mutex_);
   EndSync(result);
-  group_.End();
   if (!result) {
     return result;
   }
@@ -407,9 +436,6 @@ Result<void> Log::EndRound(const Round& round, Result<void> result) {
 
 Result<bool> Log::JoinSync(std::uint64_t wanted) {
   MutexLock lock(mutex_);
-  if (synced_.load(std::memory_order_relaxed) < wanted) {
-    group_.Join(wanted <= covering_);
-  }
   while (syncing_ && !failure_ && synced_.load(std::memory_order_relaxed) < wanted) {
     sync_ended_.Wait(mutex_);
   }
@@ -425,10 +451,9 @@ Result<bool> Log::JoinSync(std::uint64_t wanted) {
 
 Log::Round Log::BeginRound() {
   MutexLock lock(mutex_);
-  group_.Begin();
   // Load the position first: a segment is listed before any position in it is published.
-  covering_ = appended_.load(std::memory_order_acquire);
-  return {covering_, Segments(unsynced_.begin(), unsynced_.end()),
+  const std::uint64_t covers = appended_.load(std::memory_order_acquire);
+  return {covers, Segments(unsynced_.begin(), unsynced_.end()),
           std::exchange(first_record_, std::nullopt)};
 }
 

@@ -21,7 +21,6 @@
 #include "wal/log_position.h"
 #include "wal/log_setup.h"
 #include "wal/segment_pool.h"
-#include "wal/sync_group.h"
 
 namespace firn::wal {
 
@@ -48,7 +47,12 @@ class Log {
   // process crash. Rolls over when the segment is full; an oversized record gets a segment sized to
   // fit. After kNoSpace nothing was appended and a retry may succeed. After kIo every later Append
   // and Sync fails with the same error. Only one thread at a time, the appender, may call this.
-  Result<void> Append(SequenceNumber first, std::span<const std::string_view> parts);
+  //
+  // With `awaits_sync`, a LogTail ends before the record until it is synced, or this log is gone.
+  Result<void> Append(SequenceNumber first, std::span<const std::string_view> parts,
+                      bool awaits_sync = false);
+  // Lets the device begin to write the current segment, for a Sync that follows. Appender only.
+  void WillSync();
 
   // Rolls over to a new segment with room for `record_bytes`. If too many are open, first syncs
   // and closes the oldest. Threading and errors as for Append.
@@ -97,6 +101,8 @@ class Log {
     std::shared_ptr<LogFile> file;
     std::uint64_t start = 0;   // Position of its first byte.
     bool name_synced = false;  // Accessed only by the sync leader.
+    bool marks_rest = false;   // Its end is marked as awaiting a sync. Appender only.
+    std::atomic<bool> has_marks{false};
   };
   using Segments = std::vector<std::shared_ptr<Segment>>;
   struct FirstRecord {
@@ -113,7 +119,9 @@ class Log {
   explicit Log(LogSetup setup) : setup_(std::move(setup)), pool_(setup_) {}
 
   Result<void> AppendRecord(wal::RecordKind kind, SequenceNumber first,
-                            std::span<const std::string_view> parts);
+                            std::span<const std::string_view> parts, bool awaits_sync);
+  void MarkRest(bool awaits_sync);
+  static void ClearMarks(const Round& round);
   Result<void> SyncEarlierSegments();
   Result<void> RewriteUnsynced();
   Result<void> LimitOpenSegments() FIRN_EXCLUDES(mutex_);
@@ -152,13 +160,11 @@ class Log {
   std::atomic<std::uint64_t> syncs_{0};
 
   wal::SegmentPool pool_;  // Internally synchronized.
-  wal::SyncGroup group_;
 
   Mutex preparing_;  // Held by Prepare; taken before mutex_.
   mutable Mutex mutex_;
   ConditionVariable sync_ended_;
   bool syncing_ FIRN_GUARDED_BY(mutex_) = false;
-  std::uint64_t covering_ FIRN_GUARDED_BY(mutex_) = 0;  // Position that the latest round covers.
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
   std::optional<FirstRecord> first_record_ FIRN_GUARDED_BY(mutex_);  // Until a round covers it.
   // Segments that may hold unsynced bytes, ascending. The last is the current segment.

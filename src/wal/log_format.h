@@ -68,6 +68,13 @@ struct RecordPlace {
   std::uint64_t offset = 0;
 };
 
+// The number by which a writer marks a place as awaiting its sync (LogFile::SetMarks). It differs
+// between segments, because a dead writer's forked child keeps the marks of a recycled file alive.
+inline constexpr std::uint64_t kMarksPerSegment = std::uint64_t{1} << 40;
+inline std::uint64_t MarkOf(RecordPlace place) {
+  return place.segment.value % (1 << 22) * kMarksPerSegment + place.offset;
+}
+
 inline std::uint64_t RecordBytes(std::uint64_t payload_bytes) {
   return (kRecordHeaderBytes + payload_bytes + kRecordAlignment - 1) / kRecordAlignment *
          kRecordAlignment;

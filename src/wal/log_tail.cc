@@ -75,7 +75,12 @@ Result<TailChunk> LogTail::Read() {
     }
     stop = *read;
   }
+  awaits_sync_ = stop == Stop::kAwaitsSync;
   if (stop == Stop::kWindowEnd) {
+    return chunk;
+  }
+  if (awaits_sync_) {
+    chunk.is_last = true;
     return chunk;
   }
   if (next && (file_ == nullptr || next->header.predecessor.offset <= end_.offset)) {
@@ -100,9 +105,13 @@ Result<LogTail::Stop> LogTail::ReadWindow(std::vector<TailRecord>& records) {
   }
   FIRN_TRY_ASSIGN(const std::size_t count, file_->Read(end_.offset, {window_.data(), wanted}));
   std::string_view rest(window_.data(), count);
+  FIRN_TRY_ASSIGN(const std::uint64_t unsynced, FindUnsynced(count));
   std::uint64_t needed = wal::kRecordHeaderBytes;
   while (rest.size() >= wal::kRecordHeaderBytes &&
          wal::IsRecordHeader(rest.data(), {end_.segment, end_.offset})) {
+    if (end_.offset >= unsynced) {
+      return Stop::kAwaitsSync;
+    }
     const wal::RecordHeader header = wal::LoadRecordHeader(rest.data());
     const std::uint64_t bytes = wal::RecordBytes(header.length);
     if (bytes > rest.size()) {
@@ -125,6 +134,19 @@ Result<LogTail::Stop> LogTail::ReadWindow(std::vector<TailRecord>& records) {
   const bool is_clean =
       rest.substr(0, wal::kRecordHeaderBytes).find_first_not_of('\0') == std::string_view::npos;
   return is_clean ? Stop::kZeros : Stop::kInvalidRecord;
+}
+
+// The writer marks a record before it writes it, so the marks are read second. Those that a dead
+// writer's child keeps alive end with the next writer's first header.
+Result<std::uint64_t> LogTail::FindUnsynced(std::size_t count) const {
+  const std::uint64_t synced = std::max(synced_position_, end_.position) - end_.position;
+  if (count < wal::kRecordHeaderBytes || synced >= count ||
+      !wal::IsRecordHeader(window_.data(), {end_.segment, end_.offset})) {
+    return end_.offset + count;
+  }
+  const std::uint64_t first = wal::MarkOf({end_.segment, end_.offset});
+  FIRN_TRY_ASSIGN(const std::uint64_t mark, file_->FindMark({first + synced, first + count}));
+  return end_.offset + (mark - first);
 }
 
 Result<void> LogTail::Accept(const wal::RecordHeader& header, std::string_view payload,
@@ -183,6 +205,8 @@ Result<std::optional<LogTail::Segment>> LogTail::FindNext() {
     }
     FIRN_TRY(CheckContinues(segment->header));
     newest_started_ = std::max(newest_started_, number);
+    synced_position_ =
+        std::max(synced_position_, segment->header.predecessor.position - segment->header.unsynced);
     const WalNumber predecessor = segment->header.predecessor.segment;
     if (file_ != nullptr ? predecessor == end_.segment
                          : predecessor < min_live_ || predecessor.value == 0) {

@@ -2,7 +2,8 @@
 //
 // Reads the batches of a log while another process appends to it. It follows the same chain as
 // replay (docs/internals/format/wal.md), but an invalid record is only the end so far: it may be
-// half written, or its segment may have been recycled. Read-only and not thread-safe.
+// half written, or its segment may have been recycled. A record that awaits its sync is the end so
+// far too. Read-only and not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -53,7 +54,7 @@ class LogTail {
   Result<TailChunk> Read();
   // Whether the last Read ended at a marker or before a segment's first record. The writer then
   // makes its next append with a system call.
-  bool is_at_rest() const { return file_ == nullptr || !ends_in_batch_; }
+  bool is_at_rest() const { return file_ == nullptr || (!ends_in_batch_ && !awaits_sync_); }
   // Set once the log has continued at a point before records that Read returned.
   const std::optional<Error>& lost_records() const { return lost_records_; }
 
@@ -62,10 +63,12 @@ class LogTail {
     wal::SegmentHeader header;
     std::unique_ptr<ReadableFile> file;
   };
-  enum class Stop : std::uint8_t { kWindowEnd, kZeros, kInvalidRecord };
+  enum class Stop : std::uint8_t { kWindowEnd, kZeros, kInvalidRecord, kAwaitsSync };
 
   Result<void> List();
   Result<Stop> ReadWindow(std::vector<TailRecord>& records);
+  // Returns the offset from which the `count` bytes that were just read await their sync.
+  Result<std::uint64_t> FindUnsynced(std::size_t count) const;
   Result<void> Accept(const wal::RecordHeader& header, std::string_view payload,
                       std::vector<TailRecord>& records);
   // Returns nullopt if the file is missing or has no intact header.
@@ -80,9 +83,10 @@ class LogTail {
   const std::string directory_;
   WalNumber min_live_;
 
-  std::set<WalNumber> known_;  // The live segments found so far, spare ones included.
-  WalNumber largest_seen_;     // Includes spare segments that were deleted again.
-  WalNumber newest_started_;   // The newest segment whose header FindNext has read.
+  std::set<WalNumber> known_;          // The live segments found so far, spare ones included.
+  WalNumber largest_seen_;             // Includes spare segments that were deleted again.
+  WalNumber newest_started_;           // The newest segment whose header FindNext has read.
+  std::uint64_t synced_position_ = 0;  // The largest that a segment's header records.
   bool is_listed_ = false;
   std::uint64_t listings_ = 0;
 
@@ -90,6 +94,7 @@ class LogTail {
   std::uint64_t capacity_ = 0;
   LogEnd end_;
   bool ends_in_batch_ = false;
+  bool awaits_sync_ = false;  // The last Read ended at such a record.
   // The space that the writer left in the previous segment. Reset by the first batch.
   std::uint64_t room_left_behind_ = 0;
   std::pair<WalNumber, std::uint64_t> furthest_batch_end_;

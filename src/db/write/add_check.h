@@ -91,7 +91,7 @@ class AddCheck {
   // What the merge operator has made of a value, by the index of the add that follows.
   std::map<std::size_t, std::pair<MergeResult, Result<MergeResult>>> merged_;
   int reads_ = 0;
-  bool needs_values_ = true;
+  bool needs_values_ = false;
 
   // The outcome of the last run.
   Result<void> refusal_;

@@ -2,7 +2,6 @@
 #include "db/write/commit_queue.h"
 
 #include <algorithm>
-#include <thread>
 
 namespace firn {
 namespace {
@@ -43,46 +42,25 @@ CommitQueue::Group CommitQueue::AwaitTurn(CommitRequest& own) {
   return {};
 }
 
-void CommitQueue::Wake(CommitRequest& request, CommitRequest::State state) {
-  if (request.state.exchange(state, std::memory_order_acq_rel) == CommitRequest::kAsleep) {
-    request.state.notify_one();
-  }
-}
-
 bool CommitQueue::PassOn() {
-  CommitRequest* oldest = waiting_.load(std::memory_order_seq_cst);
-  if (oldest == nullptr) {
+  if (waiting_.load(std::memory_order_seq_cst) == nullptr) {
     return false;
   }
-  // Requests stay where they are while we lead: only a leader completes one.
-  while (oldest->next != nullptr) {
-    oldest = oldest->next;
-  }
-  Wake(*oldest, CommitRequest::kMayLead);
   leading_.store(0, std::memory_order_seq_cst);
+  progress_.NotifyAll();
   return true;
 }
 
 bool CommitQueue::AwaitDone(CommitRequest& own) {
-  for (int i = 0; i < kSpins; ++i) {
-    const std::uint32_t state = own.state.load(std::memory_order_acquire);
-    if (state == CommitRequest::kDone) {
-      return true;
-    }
-    if (leading_.load(std::memory_order_relaxed) == 0) {
-      return false;
-    }
+  const auto is_done = [&own] { return own.is_done.load(std::memory_order_acquire); };
+  const auto must_wait = [&] { return !is_done() && leading_.load() != 0; };
+  for (int i = 0; i < kSpins && must_wait(); ++i) {
     PauseBriefly();
   }
-  std::uint32_t state = CommitRequest::kWaiting;
-  if (own.state.compare_exchange_strong(state, CommitRequest::kAsleep, std::memory_order_seq_cst)) {
-    own.state.wait(CommitRequest::kAsleep, std::memory_order_acquire);
-    state = own.state.load(std::memory_order_acquire);
+  for (std::uint32_t seen = progress_.Read(); must_wait(); seen = progress_.Read()) {
+    progress_.Wait(seen);
   }
-  if (state == CommitRequest::kMayLead) {
-    std::this_thread::yield();  // The old leader is about to step down, so do not sleep.
-  }
-  return state == CommitRequest::kDone;
+  return is_done();
 }
 
 }  // namespace firn

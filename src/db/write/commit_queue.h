@@ -12,6 +12,7 @@
 #include <span>
 #include <vector>
 
+#include "base/event_count.h"
 #include "db/write/commit_request.h"
 
 namespace firn {
@@ -36,8 +37,9 @@ class CommitQueue {
     const bool is_from_queue = own.rounds > 0;
     if (is_from_queue) {
       for (CommitRequest* request : group_) {
-        Wake(*request, CommitRequest::kDone);
+        request->is_done.store(true, std::memory_order_release);
       }
+      progress_.NotifyAll();
     }
     group_.clear();
     if ((!is_from_queue || StepDownAndRetry()) && TakeGroup(own)) {
@@ -80,8 +82,7 @@ class CommitQueue {
   Group AwaitTurn(CommitRequest& own);
   void Push(CommitRequest& own);
   void TakeInOrder(CommitRequest* newest);
-  static void Wake(CommitRequest& request, CommitRequest::State state);
-  // Releases leadership and wakes the oldest waiter to take it. False if there is no waiter.
+  // Releases leadership and wakes the waiters to take it. False if there is no waiter.
   bool PassOn();
   // True when `own` is done; false when its thread should try to lead.
   bool AwaitDone(CommitRequest& own);
@@ -89,6 +90,7 @@ class CommitQueue {
   alignas(64) std::atomic<std::uint32_t> leading_{0};
   alignas(64) std::atomic<CommitRequest*> waiting_{nullptr};
   std::vector<CommitRequest*> group_;  // Used only by the leader.
+  alignas(64) EventCount progress_;    // A group is done, or the leader has passed on.
 };
 
 }  // namespace firn

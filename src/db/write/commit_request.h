@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/stamp.h"
+#include "firn/options.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "format/keyspace.h"
@@ -81,16 +82,22 @@ struct CommitRequest {
   // Call before resubmitting a completed request.
   void Renew() {
     must_retry = is_held_back = false;
-    state.store(kWaiting, std::memory_order_relaxed);
+    is_done.store(false, std::memory_order_relaxed);
   }
 
   // Only for the CommitQueue.
-  enum State : std::uint32_t { kWaiting, kAsleep, kMayLead, kDone };
-  std::atomic<std::uint32_t> state{kWaiting};
+  std::atomic<bool> is_done{false};
   CommitRequest* next = nullptr;
   // Used only by the request's own thread.
   bool is_queued = false;
   int rounds = 0;  // How often it has polled the queue as leader.
+};
+
+// One of the writes that a thread makes together (Engine::WriteTogether).
+struct JoinedWrite {
+  CommitRequest request;
+  WriteOptions options;
+  std::optional<Result<void>> outcome;  // Stays empty if the write must be made alone.
 };
 
 }  // namespace firn

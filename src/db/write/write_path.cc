@@ -2,6 +2,7 @@
 #include "db/write/write_path.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -30,6 +31,13 @@ constexpr std::size_t kChargedBytesMin = std::size_t{64} << 10;
 constexpr std::size_t kChargeIntervalBytes = std::size_t{32} << 10;
 
 constexpr std::uint64_t kCopiesOnDisk = 2;  // In the log, and in the flush that frees the log.
+
+// From this size, the device writes a round's records while the memtable takes them.
+constexpr std::uint64_t kOverlappedBytesMin = 4 << 10;
+
+// A round waits for its writers for this part of the last sync, and at most this long.
+constexpr int kWaitsPerSync = 4;
+constexpr std::chrono::nanoseconds kRoundWaitMax = std::chrono::microseconds(500);
 
 // Takes a sequence and changes nothing.
 std::string NoOperation() {
@@ -235,10 +243,16 @@ bool WritePath::HasRoomForNextSegment(std::uint64_t needed) const {
   return uses_.reserve.room_bytes() >= needed + kSegmentGrowth * log_->segment_bytes();
 }
 
-Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
+// What a request refers to while it is written.
+struct WritePath::Prepared {
+  std::string stamped;
+  std::optional<AddCheck> adds;
+};
+
+inline Result<void> WritePath::Prepare(CommitRequest& request, const WriteOptions& options,
+                                       Prepared& prepared) {
   FIRN_TRY(CheckRequest(request, options, setup_.options));
-  const std::string_view operations = request.operations;
-  if (!operations.empty()) {
+  if (!request.operations.empty()) {
     FIRN_TRY(CheckOperations(request));
   }
   FIRN_TRY(CheckReserve(request));
@@ -247,41 +261,85 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   request.requires_log_sync =
       options.durability.value_or(setup_.live->durability) == Durability::kDisk && log_ != nullptr;
   // Operands carry their write time, which expiring values need.
-  const bool stamps = request.has_operands && !request.is_replayed;
-  const std::string stamped = stamps ? WithWriteTimes(operations, setup_.UnixNow()) : std::string();
-  const std::size_t bytes = stamps ? stamped.size() : request.user_bytes();
-
-  request.operations = stamps ? std::string_view(stamped) : operations;
-  std::optional<AddCheck> adds;
-  if (stamps && request.has_adds) [[unlikely]] {
-    request.adds = &adds.emplace(setup_, tree_.view(), stamped);
-    adds->ReadValues();
+  if (request.has_operands && !request.is_replayed) [[unlikely]] {
+    request.operations = prepared.stamped = WithWriteTimes(request.operations, setup_.UnixNow());
+    if (request.has_adds) {
+      request.adds = &prepared.adds.emplace(setup_, tree_.view(), prepared.stamped);
+    }
   }
-  const Result<void> committed = CommitWhenRoom(request);
-  request.operations = operations;
-  request.adds = nullptr;
-  FIRN_TRY(committed);
+  return {};
+}
 
+// Returns the outcome of a request that the leader has decided.
+inline Result<void> WritePath::Finish(const CommitRequest& request) {
   if (!request.result) [[unlikely]] {
     return request.result;
   }
-  if (request.requires_log_sync) {
+  if (AwaitsOwnSync(request)) [[unlikely]] {  // It has bypassed the SyncGroup, or that has failed.
     FIRN_TRY(SyncLog());
   }
   if (request.visible_sequence > 0 && !publisher_.IsVisible(request.visible_sequence))
       [[unlikely]] {
     FIRN_TRY(publisher_.Await(request.visible_sequence));
   }
-  if (adds) [[unlikely]] {  // Like a sum, a refusal waits for the writes that it reveals.
-    FIRN_TRY(adds->refusal());
+  if (request.adds != nullptr) [[unlikely]] {
+    FIRN_TRY(request.adds->refusal());  // Like a sum, it waits for the writes that it reveals.
   }
   if (uses_.controller.under_pressure() && request.may_wait) [[unlikely]] {
-    ThrottleWriter(bytes);
+    ThrottleWriter(request.user_bytes());
   }
   if (request.range_deletes > 0 && request.may_wait) [[unlikely]] {
-    ThrottleRangeDeletes(operations);
+    ThrottleRangeDeletes(request.operations);
   }
   return {};
+}
+
+Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
+  const std::string_view operations = request.operations;
+  Prepared prepared;
+  FIRN_TRY(Prepare(request, options, prepared));
+  if (request.adds != nullptr) [[unlikely]] {
+    request.adds->ReadValues();
+  }
+  const Result<void> committed = CommitWhenRoom(request);
+  Result<void> outcome = committed ? Finish(request) : committed;
+  request.operations = operations;
+  request.adds = nullptr;
+  return outcome;
+}
+
+// No add reads its value first, so the leader sends back those whose values are not in memory.
+void WritePath::WriteTogether(std::span<JoinedWrite* const> writes) {
+  const auto prepared = std::make_unique_for_overwrite<Prepared[]>(writes.size());
+  std::vector<CommitRequest*> requests;
+  requests.reserve(writes.size());
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    CommitRequest& request = writes[i]->request;
+    if (Result<void> valid = Prepare(request, writes[i]->options, prepared[i]); !valid) {
+      writes[i]->outcome = std::move(valid);
+    } else if (MustStall(bytes + MemtableBytesOf(request))) {
+      request.must_retry = true;
+    } else {
+      bytes += MemtableBytesOf(request);
+      requests.push_back(&request);
+    }
+  }
+  MakeRoomInBudget(bytes);
+  if (std::ranges::any_of(requests, &CommitRequest::requires_log_sync)) {
+    sync_group_.Join(requests);
+  } else {
+    CommitAll(requests);
+  }
+  for (JoinedWrite* const write : writes) {
+    if (!write->outcome && !write->request.must_retry && !write->request.is_held_back) {
+      write->outcome = Finish(write->request);
+    }
+  }
+}
+
+inline void WritePath::MakeRoomInBudget(std::size_t bytes) {
+  uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes : bytes);
 }
 
 // Fails if a wait does. Otherwise the request has its result.
@@ -303,8 +361,13 @@ inline Result<void> WritePath::TryCommit(CommitRequest& request, Stall& stall) {
   if (request.may_wait && (stall.turn ? NeedsFlush(bytes) : MustStall(bytes))) [[unlikely]] {
     FIRN_TRY(AwaitMemory(bytes, stall));
   }
-  uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes : bytes);
-  Commit(request);
+  MakeRoomInBudget(bytes);
+  // Others wait for a stalled writer's turn and for a hold, so neither should last a round longer.
+  if (request.requires_log_sync && !stall.turn && !gate_.has_holds()) {
+    sync_group_.Join(std::array{&request});
+  } else {
+    Commit(request);
+  }
   return {};
 }
 
@@ -334,34 +397,65 @@ bool WritePath::MustStall(std::size_t bytes) const {
 void WritePath::Commit(CommitRequest& own) {
   Requests requests = queue_.Join(own);
   while (!requests.empty()) {
-    CommitRequest& first = *requests.front();
-    std::size_t done = 1;
-    const bool has_holds = gate_.has_holds();
-    if (closed_ || (is_closing_ && first.exclusive == nullptr)) {
-      first.result = Error{ErrorCode::kClosed, "the database is closed"};
-    } else if (first.exclusive != nullptr) {
-      first.result = (*first.exclusive)();
-    } else if (is_paused_.load(std::memory_order_acquire)) {
-      first.must_retry = true;
-    } else if (has_holds && gate_.Stops(first)) {
-      first.is_held_back = true;
-    } else if (const auto* dropped = first.FindDropped()) {
-      first.result = DroppedKeyspace(*dropped);
-    } else if (const std::string_view operations = first.operations;
-               MeetsPrecondition(first) && (first.adds == nullptr || PassesAddCheck(first))) {
-      done = CountForOneRecord(requests);
-      if (has_holds) [[unlikely]] {
-        done = 1 + CountUnheld(gate_, requests.subspan(1, done - 1));
-      }
-      if (Result<void> committed = CommitRecord(requests.first(done)); !committed) {
-        for (CommitRequest* request : requests.first(done)) {
-          request->result = committed;
-        }
-      }
-      first.operations = operations;  // Without the puts of the AddCheck, in case it is repeated.
-    }
+    const std::size_t done = CommitLeading(requests);
     requests = done < requests.size() ? requests.subspan(done) : queue_.Next(own);
   }
+}
+
+// Returns once all have a result.
+void WritePath::CommitAll(Requests requests) {
+  const Result<void> ran = RunExclusively([this, &requests]() -> Result<void> {
+    last_of_round_ = requests.empty() ? nullptr : requests.back();
+    while (!requests.empty()) {
+      requests = requests.subspan(CommitLeading(requests));
+    }
+    last_of_round_ = nullptr;
+    return {};
+  });
+  for (CommitRequest* request : requests) {  // Any are left only if the database is closed.
+    request->result = ran;
+  }
+}
+
+// After a failed sync the requests stay invisible, and each of their writers finds the error.
+std::chrono::nanoseconds WritePath::LeadRound(Requests requests) {
+  CommitAll(requests);
+  const auto began = setup_.Now();
+  if (std::ranges::any_of(requests, [this](const auto* each) { return AwaitsOwnSync(*each); })) {
+    static_cast<void>(SyncLog());
+  }
+  return std::min((setup_.Now() - began) / kWaitsPerSync, kRoundWaitMax);
+}
+
+// Decides the first request, and those that can share its record. Returns their number.
+std::size_t WritePath::CommitLeading(Requests requests) {
+  CommitRequest& first = *requests.front();
+  std::size_t done = 1;
+  const bool has_holds = gate_.has_holds();
+  if (closed_ || (is_closing_ && first.exclusive == nullptr)) {
+    first.result = Error{ErrorCode::kClosed, "the database is closed"};
+  } else if (first.exclusive != nullptr) {
+    first.result = (*first.exclusive)();
+  } else if (is_paused_.load(std::memory_order_acquire)) {
+    first.must_retry = true;
+  } else if (has_holds && gate_.Stops(first)) {
+    first.is_held_back = true;
+  } else if (const auto* dropped = first.FindDropped()) {
+    first.result = DroppedKeyspace(*dropped);
+  } else if (const std::string_view operations = first.operations;
+             MeetsPrecondition(first) && (first.adds == nullptr || PassesAddCheck(first))) {
+    done = CountForOneRecord(requests);
+    if (has_holds) [[unlikely]] {
+      done = 1 + CountUnheld(gate_, requests.subspan(1, done - 1));
+    }
+    if (Result<void> committed = CommitRecord(requests.first(done)); !committed) {
+      for (CommitRequest* request : requests.first(done)) {
+        request->result = committed;
+      }
+    }
+    first.operations = operations;  // Without the puts of the AddCheck, in case it is repeated.
+  }
+  return done;
 }
 
 // If not, the request is not written. It must be repeated, or its AddCheck has the refusal.
@@ -439,7 +533,11 @@ Result<void> WritePath::CommitRecord(Requests requests) {
   if (log_ != nullptr || observer != nullptr) {
     EncodeRecord(requests);
   }
-  FIRN_TRY(AppendToLog());
+  FIRN_TRY(AppendToLog(requests.front()->requires_log_sync));
+  if (requests.back() == last_of_round_ && requests.front()->requires_log_sync &&
+      log_->end_position() - log_->synced_position() >= kOverlappedBytesMin) [[unlikely]] {
+    log_->WillSync();
+  }
   const ReplicaWrite* const replica = requests.front()->replica;
   const SequenceNumber first{replica != nullptr ? replica->first_sequence.value
                                                 : last_sequence_ + 1};
@@ -531,14 +629,14 @@ void WritePath::EncodeRecord(Requests requests) {
   }
 }
 
-Result<void> WritePath::AppendToLog() {
+Result<void> WritePath::AppendToLog(bool awaits_sync) {
   if (log_ == nullptr) {
     return {};
   }
   const SequenceNumber first{last_sequence_ + 1};
-  Result<void> appended = log_->Append(first, append_parts_);
+  Result<void> appended = log_->Append(first, append_parts_, awaits_sync);
   if (!appended && FreeSpaceFor(appended.error())) [[unlikely]] {
-    appended = log_->Append(first, append_parts_);
+    appended = log_->Append(first, append_parts_, awaits_sync);
   }
   if (!appended) {
     StopUnlessFull(appended.error());

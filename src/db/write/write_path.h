@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The write path, from request to memtable. A writer first stalls if memory is full. The commit
-// leader (commit_queue.h) then commits it in a group; see CommitRecord. A durable write syncs
-// outside the queue, so that the next group can form, and becomes visible only afterwards. Finally,
-// the writer is throttled if background work is behind. Owns the log. Thread-safe after Start.
+// leader (commit_queue.h) then commits it in a group; see CommitRecord. Durable writes first
+// gather in the SyncGroup. Its leader commits them and syncs outside the queue, and only then do
+// they become visible. Finally, the writer is throttled if background work is behind. Owns the log.
+// Thread-safe after Start.
 #pragma once
 
 #include <atomic>
@@ -13,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -30,6 +32,7 @@
 #include "db/write/flusher.h"
 #include "db/write/publisher.h"
 #include "db/write/stall_queue.h"
+#include "db/write/sync_group.h"
 #include "db/write/write_gate.h"
 #include "env/alarm_task.h"
 #include "firn/options.h"
@@ -64,6 +67,9 @@ class WritePath {
   Result<void> Close();
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
+  void WriteTogether(std::span<JoinedWrite* const> writes);  // See Engine.
+  // For tests.
+  std::size_t waiting_durable_writers() const { return sync_group_.waiting_writers(); }
   // Returns once the hold has begun, and all earlier writes are visible.
   Result<std::unique_ptr<WriteGate::Hold>> BeginHold(const Footprint& keys,
                                                      std::chrono::nanoseconds limit);
@@ -121,9 +127,19 @@ class WritePath {
     int flush_waits = 0;
   };
 
+  struct Prepared;
+
+  Result<void> Prepare(CommitRequest& request, const WriteOptions& options, Prepared& prepared);
+  Result<void> Finish(const CommitRequest& request);
+  void MakeRoomInBudget(std::size_t bytes);
   Result<void> CheckReserve(const CommitRequest& request);
   Result<void> CommitWhenRoom(CommitRequest& request);
   void Commit(CommitRequest& own);
+  void CommitAll(Requests requests);
+  std::chrono::nanoseconds LeadRound(Requests requests);
+  bool AwaitsOwnSync(const CommitRequest& request) const {
+    return request.requires_log_sync && !publisher_.IsVisible(request.visible_sequence);
+  }
   Result<void> TryCommit(CommitRequest& request, Stall& stall);
   Result<void> RetryCommit(CommitRequest& request, Stall& stall);
   Result<void> CommitThroughGate(CommitRequest& own, Stall& stall);
@@ -143,6 +159,7 @@ class WritePath {
   void StopUnlessFull(const Error& error);
 
   // Commit leader only.
+  std::size_t CommitLeading(Requests requests);
   bool PassesAddCheck(CommitRequest& request);
   bool HasOpenBulkLoad();
   Result<void> CommitRecord(Requests requests);
@@ -154,7 +171,7 @@ class WritePath {
   void UpdateReserveFor(std::uint64_t needed);
   bool HasRoomForNextSegment(std::uint64_t needed) const;
   void EncodeRecord(Requests requests);
-  Result<void> AppendToLog();
+  Result<void> AppendToLog(bool awaits_sync);
   void Insert(const CommitRequest& request, const InsertionPoint& expected);
   void RecordChange(SequenceNumber first, std::string_view operations);
   void Publish(Requests requests);
@@ -178,6 +195,7 @@ class WritePath {
   const Dependencies uses_;
   std::unique_ptr<Log> log_;
   CommitQueue queue_;
+  SyncGroup sync_group_{[this](Requests requests) { return LeadRound(requests); }};
   UnixTime watchers_reminded_at_{0};
   Publisher publisher_{
       uses_.snapshots.latest_sequence(),
@@ -195,6 +213,7 @@ class WritePath {
   std::uint64_t last_sequence_ = 0;
   SequenceNumber last_bulk_load_;  // Its reserved sequence, or 0 if all loads have ended.
   AppliedPoint applied_;
+  const CommitRequest* last_of_round_ = nullptr;  // While CommitAll runs.
   bool is_closing_ = false;
   bool closed_ = false;
   std::vector<std::string_view> append_parts_;  // The record, for the log and the observer.

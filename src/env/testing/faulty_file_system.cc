@@ -176,6 +176,7 @@ struct FaultyReadable final : Faulty<ReadableFile> {
     FIRN_TRY(injector->Before(OperationKind::kRead, path));
     return base->NextData(offset);
   }
+  Result<std::uint64_t> FindMark(MarkRange range) const override { return base->FindMark(range); }
 
   mutable SimulatedPageCache::Pages pages;
 };
@@ -230,6 +231,7 @@ struct FaultyLog final : Faulty<LogFile> {
   }
   std::uint64_t capacity() const override { return base->capacity(); }
   void Prepare(std::uint64_t offset) override { base->Prepare(offset); }
+  void SetMarks(MarkRange range, bool is_marked) override { base->SetMarks(range, is_marked); }
 };
 
 }  // namespace
