@@ -10,7 +10,8 @@
 //   queue.Run();  // Or let your event loop watch queue.descriptor().
 //
 // On a cluster, the calls that start between two turns of the queue leave in one request, and need
-// no thread while they wait. On a directory, they run on the queue's own threads.
+// no thread while they wait. On a directory, they run on the queue's own threads, and their writes
+// share one sync.
 //
 // Calls that are in flight together run in any order, and a write that waits for a hold delays no
 // unrelated call (docs/reference/limits.md has the limits). To order two calls, start the second in

@@ -300,6 +300,13 @@ CallId AsyncDatabase::Delete(std::string_view key, Callback<void> done,
                    std::move(done));
 }
 
+CallId AsyncDatabase::Increment(std::string_view key, std::int64_t number,
+                                Callback<std::int64_t> done, const WriteOptions& options) const {
+  return StartCall(*keyspace_,
+                   async::Increment(keyspace_->database, std::string(key), number, options),
+                   std::move(done));
+}
+
 CallId AsyncDatabase::Write(WriteBatch batch, Callback<void> done,
                             const WriteOptions& options) const {
   return StartCall(*keyspace_,

@@ -215,6 +215,7 @@ void Loop::EndTurn() {
     return;
   }
   SendRequests();
+  workers_.EndTurn();
   is_signalled_ =
       (!started_.empty() && cancelled_commits_ == 0) || !ready_.empty() || !deferred_.empty();
   wakeups_.Rearm(is_signalled_);

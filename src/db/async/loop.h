@@ -135,6 +135,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     void WakeAfterNewCalls() final { loop_.Enqueue(*this); }
     Task<void> RunOnWorker(JobKind kind, const std::function<void()>& job,
                            const void* holder) final;
+    Task<void> JoinWrites(LocalWrite& write) final { return loop_.workers_.Join(write); }
 
    private:
     friend class Loop;

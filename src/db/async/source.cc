@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "db/async/cursor.h"
+#include "db/async/local_write.h"
 #include "db/database_handle.h"
 #include "db/read/snapshot_handle.h"
 #include "db/remote/read_view.h"
@@ -91,6 +92,16 @@ Snapshot SnapshotWithoutBlocking(const Database& database) {
   return Snapshot(std::make_shared<internal::SnapshotHandle>(std::move(view), SequenceNumber{}));
 }
 
+// A large write would be copied, and would keep the others waiting.
+Task<void> TryWithOthers(LocalWrite& write) {
+  constexpr std::size_t kJoinedBytesMax = 64 << 10;
+  TaskRunner* const runner = co_await CurrentRunner();
+  if (runner != nullptr && write.batch.bytes() <= kJoinedBytesMax) {
+    FIRN_CO_TRY(co_await runner->JoinWrites(write));
+  }
+  co_return {};
+}
+
 // Such an error may concern one call alone.
 bool MayBeOwnError(const Error& error) {
   return error.code == ErrorCode::kInvalidArgument || error.code == ErrorCode::kUnsupported ||
@@ -118,7 +129,33 @@ Task<void> Write(Handle keyspace, WriteBatch batch, WriteOptions options) {
     FIRN_CO_TRY_ASSIGN(std::vector<remote::Mutation> mutations, database.MutationsOf(batch));
     co_return co_await database.remote()->Write(std::move(mutations), options);
   }
+  LocalWrite write{.database = database, .batch = batch};
+  write.joined.options = options;
+  FIRN_CO_TRY(co_await TryWithOthers(write));
+  if (write.joined.outcome) {
+    co_return *std::move(write.joined.outcome);
+  }
   const auto job = [&] { return database.Write(batch, options); };
+  co_return co_await Offload(JobKind::kWrite, job);
+}
+
+Task<std::int64_t> Increment(Handle keyspace, std::string key, std::int64_t number,
+                             WriteOptions options) {
+  const DatabaseHandle& database = DatabaseHandle::Of(*keyspace);
+  if (database.remote() != nullptr) {
+    const remote::KeyspaceId id = remote::IdOf(database.keyspace());
+    co_return co_await database.remote()->Increment(id, key, number, options);
+  }
+  WriteBatch batch;
+  batch.Add(key, number);
+  LocalWrite write{.database = database, .batch = batch};
+  write.joined.options = options;
+  FIRN_CO_TRY(co_await TryWithOthers(write));
+  if (write.joined.outcome) {
+    FIRN_CO_TRY(*std::move(write.joined.outcome));
+    co_return write.joined.request.sum;
+  }
+  const auto job = [&] { return database.Increment(key, number, options); };
   co_return co_await Offload(JobKind::kWrite, job);
 }
 

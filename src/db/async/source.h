@@ -36,6 +36,9 @@ Handle ShareHandle(const Database& database);
 // Writes that are in flight together may be applied in any order. Unlike Database::Write, this
 // accepts `options.expire_after`, and applies it as Database::Put and Database::Add do.
 Task<void> Write(Handle keyspace, WriteBatch batch, WriteOptions options);
+// Like Database::Increment.
+Task<std::int64_t> Increment(Handle keyspace, std::string key, std::int64_t number,
+                             WriteOptions options);
 
 struct KeyRead {
   Handle keyspace{};

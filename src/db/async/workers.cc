@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <ranges>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "db/async/hold_requests.h"
+#include "db/async/local_write.h"
 #include "db/write/gate_proxy.h"
 #include "env/thread_group.h"
 
@@ -53,13 +55,28 @@ struct Workers::Group {
 // its queue, where nothing follows its references.
 class Workers::Job final : public TaskRunner::Wait {
  public:
-  Job(Workers& workers, TaskRunner& runner, const std::function<void()>& work)
-      : workers_(workers), runner_(runner), work_(work) {}
+  Job(Workers& workers, TaskRunner& runner) : workers_(workers), runner_(runner) {}
 
   void Run() {
     if (!is_claimed_.exchange(true)) {
-      proxy.Run(work_);
+      proxy.Run(*work);
       runner_.Wake();
+    }
+  }
+
+  // The loop is signalled after the last outcome, so that the next writes begin in one turn again.
+  static void RunTogether(std::vector<std::shared_ptr<Job>>& jobs) {
+    std::erase_if(jobs, [](const auto& job) { return job->is_claimed_.exchange(true); });
+    WriteTogether(jobs | std::views::transform([](const auto& job) { return job->write; }) |
+                  std::ranges::to<std::vector>());
+    std::function<void()> signal;
+    for (const std::shared_ptr<Job>& job : jobs) {
+      if (std::function<void()> own = job->runner_.WakeWithoutSignal()) {
+        signal = std::move(own);
+      }
+    }
+    if (signal) {
+      signal();
     }
   }
 
@@ -75,6 +92,9 @@ class Workers::Job final : public TaskRunner::Wait {
   }
 
   JobKind kind = JobKind::kOther;
+  const std::function<void()>* work = nullptr;
+  LocalWrite* write = nullptr;     // Instead of `work`.
+  const Engine* engine = nullptr;  // That of `write`.
   GateProxy proxy;
   bool was_dropped = false;
   bool is_unsettled = false;
@@ -82,7 +102,6 @@ class Workers::Job final : public TaskRunner::Wait {
  private:
   Workers& workers_;
   TaskRunner& runner_;
-  const std::function<void()>& work_;
   std::atomic<bool> is_claimed_{false};
 };
 
@@ -94,22 +113,58 @@ Task<void> Workers::Run(JobKind kind, const std::function<void()>& work, const v
   for (; !runner->is_cancelled();
        kind = holder != nullptr ? JobKind::kHeldHolder : JobKind::kHeld) {
     FIRN_CO_TRY(Prepare(kind));
-    const auto job = std::make_shared<Job>(*this, *runner, work);
+    const auto job = std::make_shared<Job>(*this, *runner);
     job->kind = kind;
+    job->work = &work;
     job->proxy.holder = holder;
     job->proxy.may_wait = kind != JobKind::kWrite;
     Submit(job);
     co_await runner->Sleep(*job);
-    if (job->is_unsettled && --unsettled_writes_ == 0) {
-      for (std::shared_ptr<Job>& deferred : std::exchange(deferred_, {})) {
-        Submit(std::move(deferred));
-      }
-    }
+    NoteEnd(*job);
     if (!job->was_dropped && !job->proxy.was_stopped) {
       co_return {};
     }
   }
   co_return CancelledCall();
+}
+
+Task<void> Workers::Join(LocalWrite& write) {
+  TaskRunner* const runner = co_await CurrentRunner();
+  if (runner->is_cancelled()) {
+    co_return CancelledCall();
+  }
+  FIRN_CO_TRY(Prepare(JobKind::kWrite));
+  const auto job = std::make_shared<Job>(*this, *runner);
+  job->kind = JobKind::kWrite;
+  job->write = &write;
+  job->engine = &write.database.engine();
+  Submit(job);
+  co_await runner->Sleep(*job);
+  NoteEnd(*job);
+  co_return job->was_dropped ? CancelledCall() : Result<void>();
+}
+
+void Workers::EndTurn() {
+  if (joined_.empty()) {
+    return;
+  }
+  std::ranges::stable_sort(joined_, {}, &Job::engine);
+  const auto is_alike = [](const auto& a, const auto& b) { return a->engine == b->engine; };
+  Group& group = *groups_[static_cast<std::size_t>(JobKind::kWrite)];
+  for (const auto part : joined_ | std::views::chunk_by(is_alike)) {
+    group.threads.Submit(group.jobs, SIZE_MAX, [jobs = std::ranges::to<std::vector>(part)] mutable {
+      Job::RunTogether(jobs);
+    });
+  }
+  joined_.clear();
+}
+
+void Workers::NoteEnd(const Job& job) {
+  if (job.is_unsettled && --unsettled_writes_ == 0) {
+    for (std::shared_ptr<Job>& deferred : std::exchange(deferred_, {})) {
+      Submit(std::move(deferred));
+    }
+  }
 }
 
 // A group keeps its first thread, so only this step can fail for lack of threads.
@@ -125,6 +180,9 @@ Result<void> Workers::Prepare(JobKind kind) {
 void Workers::Submit(std::shared_ptr<Job> job) {
   if (unsettled_writes_ > 0) {
     return deferred_.push_back(std::move(job));
+  }
+  if (job->write != nullptr) {
+    return joined_.push_back(std::move(job));
   }
   Group& group = *groups_[static_cast<std::size_t>(job->kind)];
   group.threads.Submit(group.jobs, SIZE_MAX, [job = std::move(job)] { job->Run(); });

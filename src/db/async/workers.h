@@ -23,6 +23,10 @@ class Workers {
 
   // See TaskRunner::RunOnWorker.
   Task<void> Run(JobKind kind, const std::function<void()>& work, const void* holder);
+  // See TaskRunner::JoinWrites. The write begins at EndTurn.
+  Task<void> Join(LocalWrite& write);
+  // Gives each database's joined writes to one thread.
+  void EndTurn();
   // Ends the threads. No job may be left.
   void Stop();
   void AwaitIdle(std::chrono::nanoseconds limit) const;
@@ -36,6 +40,7 @@ class Workers {
 
   Result<void> Prepare(JobKind kind);
   void Submit(std::shared_ptr<Job> job);
+  void NoteEnd(const Job& job);
 
   const std::size_t other_threads_max_;
   std::array<std::unique_ptr<Group>, static_cast<std::size_t>(JobKind::kOther) + 1> groups_;
@@ -43,6 +48,7 @@ class Workers {
   // to learn the outcome. So later jobs wait until it has ended, as they do for a cluster's fence.
   std::size_t unsettled_writes_ = 0;
   std::vector<std::shared_ptr<Job>> deferred_;
+  std::vector<std::shared_ptr<Job>> joined_;  // In this turn.
 };
 
 }  // namespace firn::async

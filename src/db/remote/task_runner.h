@@ -17,6 +17,10 @@
 
 namespace firn {
 
+namespace async {
+struct LocalWrite;
+}  // namespace async
+
 // What a blocking job does. Each kind has its own threads, so that one cannot starve another.
 enum class JobKind : std::uint8_t {
   kRead,        // Reads a directory.
@@ -68,6 +72,8 @@ class TaskRunner {
   // uses the holds of `holder`, or else those of the body that has made the call.
   virtual Task<void> RunOnWorker(JobKind kind, const std::function<void()>& job,
                                  const void* holder) = 0;
+  // Tries the write together with the others of this turn. Fails if the call is cancelled first.
+  virtual Task<void> JoinWrites(async::LocalWrite& /*write*/) { return ReadyTask<void>({}); }
 
  private:
   struct Sleeping : std::suspend_always {
