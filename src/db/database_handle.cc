@@ -212,7 +212,9 @@ Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& 
 
 Result<std::int64_t> DatabaseHandle::Increment(std::string_view key, std::int64_t number,
                                                const WriteOptions& options) const {
-  FIRN_TRY(RequireEngine("an increment", "use a transaction"));
+  if (remote_ != nullptr) [[unlikely]] {
+    return remote_->Increment(remote::IdOf(keyspace_), key, number, options).Wait();
+  }
   WriteBatch batch;
   batch.Add(key, number);
   CommitRequest request;

@@ -6,7 +6,7 @@ else()
   set(differential_test differential_test.cc)
 endif()
 firn_test(database_test SHARDS 4
-  SOURCES backup_fault_test.cc blob_test.cc
+  SOURCES add_test.cc backup_fault_test.cc blob_test.cc
     bulk_load_test.cc callbacks_test.cc catch_up_test.cc changes_test.cc cold_tables_test.cc
     concurrent_test.cc
     cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
@@ -20,7 +20,7 @@ firn_test(database_test SHARDS 4
     space_test.cc steps_test.cc thread_limit_test.cc transact_test.cc transaction_test.cc version_order_test.cc
     visibility_test.cc watch_test.cc work_budget_test.cc
   LINKS firn_archive firn_stores_testing ${ROCKSDB_LIBRARY}
-  CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
+  CONCURRENT AddOnThreads.* */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     ParallelFiles.* ScrubOnThreads.* SharedThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
     Transact.* TransactOnThreads.* Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
     Watch.*

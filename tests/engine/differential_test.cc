@@ -114,7 +114,10 @@ class Comparison {
   struct OpenTransaction {
     Transaction transaction;
     std::uint64_t changes_at_begin;
+    RocksDbReference::Snapshot reference_at_begin;
+    std::int64_t time_at_begin;
     std::vector<std::pair<Operation, Rows>> log{};
+    std::vector<Operation> writes{};
   };
   struct OpenLoad {
     BulkLoad load;
@@ -223,6 +226,16 @@ class Comparison {
     ++changes_;
   }
 
+  bool RefusesLast(std::span<const Operation> writes) {
+    return writes.back().kind == kAdd &&
+           RocksDbReference::RefusesLast(writes, reference_.Get(writes.back(), Now()));
+  }
+
+  void ExpectRefusal(const Result<void>& result) const {
+    ASSERT_FALSE(result) << "step " << step_;
+    EXPECT_EQ(result.error().code, ErrorCode::kInvalidArgument) << result.error().Describe();
+  }
+
   void WriteOne(Operation write, bool may_expire = true) {
     if (RacesWithLoad(write)) {
       return;
@@ -232,17 +245,31 @@ class Comparison {
       write.lifetime_ms = 1 + static_cast<std::int64_t>(random_.Below(random_.OneIn(2) ? 20 : 500));
       options.expire_after = milliseconds(write.lifetime_ms);
     }
+    if (RefusesLast({&write, 1})) {
+      return ExpectRefusal(WriteTo(keyspaces_[write.keyspace], write, options));
+    }
     WriteToReference(write, Now());
     WriteTo(keyspaces_[write.keyspace], write, options).value();
   }
 
   void WriteBatchOf(int count) {
     WriteBatch batch;
+    std::vector<Operation> writes;
+    bool is_refused = false;
     for (int i = 0; i < count; ++i) {
-      if (const Operation write = RandomWrite(AnyKeyspace()); !RacesWithLoad(write)) {
+      const Operation& write = writes.emplace_back(RandomWrite(AnyKeyspace()));
+      if (RacesWithLoad(write) || (RefusesLast(writes) && !random_.OneIn(40))) {
+        writes.pop_back();
+      } else {
+        is_refused = is_refused || RefusesLast(writes);
         WriteTo(batch.For(keyspaces_[write.keyspace]), write);
-        WriteToReference(write, Now());
       }
+    }
+    if (is_refused) {
+      return ExpectRefusal(keyspaces_[0].Write(batch));
+    }
+    for (const Operation& write : writes) {
+      WriteToReference(write, Now());
     }
     keyspaces_[0].Write(batch).value();
   }
@@ -293,7 +320,7 @@ class Comparison {
   void StepTransaction() {
     if (!open_) {
       if (random_.OneIn(3)) {
-        open_ = OpenTransaction{keyspaces_[0].Begin(), changes_};
+        open_ = OpenTransaction{keyspaces_[0].Begin(), changes_, reference_.TakeSnapshot(), Now()};
       }
       return;
     }
@@ -301,7 +328,16 @@ class Comparison {
     const std::size_t keyspace = random_.Below(kExpiringKeyspace);
     Transaction& transaction = open_->transaction.For(keyspaces_[keyspace]);
     if (commits || random_.OneIn(2)) {
-      WriteTo(transaction, open_->log.emplace_back(RandomWrite(keyspace), Rows{}).first);
+      Operation& write = open_->writes.emplace_back(RandomWrite(keyspace));
+      // An add that is refused in the snapshot would fail the reads that follow.
+      if (!commits && write.kind == kAdd &&
+          (RocksDbReference::RefusesLast(open_->writes, std::nullopt) ||
+           RocksDbReference::RefusesLast(
+               open_->writes,
+               reference_.Get(write, open_->time_at_begin, open_->reference_at_begin)))) {
+        write.kind = kPut;
+      }
+      WriteTo(transaction, open_->log.emplace_back(write, Rows{}).first);
     } else {
       const Operation read = RandomRead(keyspace);
       open_->log.emplace_back(read, ReadFrom(transaction, read));
@@ -317,7 +353,15 @@ class Comparison {
       return;
     }
     const std::int64_t now = Now();
-    if (const Result<void> committed = open.transaction.Commit(); !committed) {
+    bool is_refused = false;
+    for (std::size_t count = 1; count <= open.writes.size(); ++count) {
+      is_refused = is_refused || RefusesLast(std::span(open.writes).first(count));
+    }
+    const Result<void> committed = open.transaction.Commit();
+    if (is_refused && (committed || committed.error().code != ErrorCode::kConflict)) {
+      return ExpectRefusal(committed);
+    }
+    if (!committed) {
       ASSERT_EQ(committed.error().code, ErrorCode::kConflict) << committed.error().Describe();
       ASSERT_NE(open.changes_at_begin, changes_) << "a conflict without a cause at step " << step_;
       return;

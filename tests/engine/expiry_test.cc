@@ -109,7 +109,8 @@ class ExpiryRun {
     const bool is_new = !model_.contains(key);
     const auto expires = lifetime ? std::optional(now + *lifetime) : std::nullopt;
     WriteBatch batch;
-    switch (random_.Below(5)) {
+    const bool may_overflow = !is_new && model_[key].bytes.size() > 17;
+    switch (random_.Below(may_overflow ? 2 : 5)) {
       case 0:
         batch.Delete(key);
         model_.erase(key);

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "engine/engine_testing.h"
+#include "engine/model_sum.h"
 #include "engine/run_testing.h"
 #include "engine/script_runner.h"
 
@@ -64,6 +65,8 @@ class MergeRun {
 
   void Write() {
     WriteBatch batch;
+    const Content unchanged = model_;
+    bool is_refused = false;
     for (std::uint64_t left = 1 + random_.Below(4); left > 0; --left) {
       const std::string key = ScriptRunner::Key(random_.Below(30));
       const auto found = model_.find(key);
@@ -74,17 +77,18 @@ class MergeRun {
           model_.erase(key);
           break;
         case 1: {
-          const std::string value = std::to_string(random_.Below(1000));
+          const std::string value =
+              std::to_string(random_.Below(1000)) + (random_.OneIn(4) ? "\n" : "");
           batch.Put(key, value);
           model_[key] = value;
           break;
         }
         case 2:
-          batch.Merge(key, "m");
-          model_[key] = "m" + (found == model_.end() ? "-" : before);
+          batch.Merge(key, "1");
+          model_[key] = "1" + (found == model_.end() ? "-" : before);
           break;
         case 3: {
-          const std::string more(random_.OneIn(6) ? 700 : 3, 'a');
+          const std::string more(random_.OneIn(6) ? 700 : 3, '0');
           batch.Append(key, more);
           model_[key] = before + more;
           break;
@@ -93,16 +97,21 @@ class MergeRun {
           batch.DeleteRange(key, key + '\0');
           model_.erase(key);
           break;
-        default: batch.Add(key, 7); model_[key] = std::to_string(NumberIn(before) + 7);
+        default:
+          const auto sum = ModelSum(found == model_.end() ? "0" : before, 7);
+          if (sum || random_.OneIn(4)) {
+            batch.Add(key, 7);
+            model_[key] = sum.value_or("");
+            is_refused = is_refused || !sum;
+          }
       }
     }
-    engine_.Write(batch).value();
-  }
-
-  static long NumberIn(const std::string& text) {
-    const bool is_number = !text.empty() && text.size() < 18 &&
-                           text.find_first_not_of("0123456789") == std::string::npos;
-    return is_number ? std::stol(text) : 0;
+    const Result<void> written = batch.empty() ? Result<void>() : engine_.Write(batch);
+    ASSERT_EQ(written.has_value(), !is_refused);
+    if (is_refused) {
+      EXPECT_EQ(written.error().code, ErrorCode::kInvalidArgument);
+      model_ = unchanged;
+    }
   }
 
   void Reopen() {

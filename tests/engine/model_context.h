@@ -110,6 +110,13 @@ class ModelContext {
     }
     return result.has_value();
   }
+  template <typename T>
+  void RequireRefusal(const Result<T>& result, std::string_view what) {
+    if (result || result.error().code != ErrorCode::kInvalidArgument) {
+      Complain(std::string(what) +
+               " had to refuse an add: " + (result ? "it succeeded" : result.error().Describe()));
+    }
+  }
   void Complain(const std::string& what) {
     if (complaint_.empty()) {
       complaint_ = what;

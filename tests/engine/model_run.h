@@ -86,7 +86,18 @@ class ModelRun {
   }
 
   void Write(const ModelWrite& write) {
-    model_.Require(write.SendTo(keyspaces_[write.keyspace]), "write");
+    Database& database = keyspaces_[write.keyspace];
+    if (write.IsRefusedIn(state_, model_)) {
+      return model_.RequireRefusal(write.SendTo(database), "a write");
+    }
+    if (write.kind != ModelWrite::Kind::kAdd || random_.OneIn(2)) {
+      model_.Require(write.SendTo(database), "write");
+    } else if (const auto sum = database.Increment(write.key, std::stoll(write.value),
+                                                   {.expire_after = write.lifetime});
+               model_.Require(sum, "increment") &&
+               std::to_string(*sum) != write.SumIn(state_, model_)) {
+      model_.Complain("increment of " + model_.NameOf(write.slots.begin) + " has a wrong sum");
+    }
     RecordCommit({&write, 1});
   }
 
@@ -100,16 +111,30 @@ class ModelRun {
       }
       write.is_expired_put ? batch_.Put(write.key, "expired", {}) : write.SendTo(batch_);
     }
+    if (model_.options.has_merges && ModelWrite::IsAnyRefused(writes, state_, model_)) {
+      return model_.RequireRefusal(keyspaces_[writer].Write(batch_), "a batch");
+    }
     model_.Require(keyspaces_[writer].Write(batch_), "batch");
     RecordCommit(writes);
   }
 
   void RecordCommit(std::span<const ModelWrite> writes) {
+    std::vector<ModelWrite> changes;
     for (const ModelWrite& write : writes) {
+      if (write.kind == ModelWrite::Kind::kAdd && state_[write.slots.begin] != 0) {
+        // Followers get a padded integer without its padding first.
+        if (const std::string old = model_.Value(state_[write.slots.begin]);
+            old.find_first_of(" +\n") != std::string::npos) {
+          changes.push_back({.slots = write.slots, .value = ModelSum(old, 0).value()});
+        }
+      }
       write.ApplyTo(state_, model_);
+      if (on_commit_) {
+        changes.push_back(write);
+      }
     }
     if (on_commit_) {
-      on_commit_(writes);
+      on_commit_(changes);
     }
   }
 
@@ -165,6 +190,7 @@ class ModelRun {
     std::vector<ModelWrite> writes;
     for (std::uint64_t left = 1 + random_.Below(12); left > 0; --left) {
       writes.push_back(ModelWrite::Draw(model_, model_.DrawKeyspace()));
+      writes.back().MostlyAvoidRefusal(state_, model_);
     }
     Write(writes);
   }

@@ -86,7 +86,9 @@ std::string Describe(const Options& options) {
 class EngineRun {
  public:
   EngineRun(std::uint64_t history, std::uint64_t option_seed)
-      : model_({.seed = history, .has_similar_values = HasSimilarValues(history)}),
+      : model_({.seed = history,
+                .has_similar_values = HasSimilarValues(history),
+                .has_merges = history % 4 == 2}),
         options_(OptionsFor(history, option_seed)),
         engine_(option_seed) {
     engine_.set_always_dense(IsAlwaysDense(history, option_seed));

@@ -4,14 +4,14 @@
 #pragma once
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
-#include <system_error>
 
 #include "engine/model_context.h"
+#include "engine/model_sum.h"
 #include "firn/database.h"
 #include "firn/write_batch.h"
 
@@ -43,7 +43,12 @@ struct ModelWrite {
       }
       return merge;
     }
-    return At(model, slot, Kind::kPut);
+    ModelWrite put = At(model, slot, Kind::kPut);
+    if (model.options.has_merges && model.random.OneIn(3)) {
+      put.value = DrawInteger(model.random);
+      put.number = model.NewValue(put.value);
+    }
+    return put;
   }
 
   // Most ranges are narrow. Their bounds need not be existing keys.
@@ -79,12 +84,37 @@ struct ModelWrite {
 
   bool is_merge() const { return kind == Kind::kAdd || kind == Kind::kAppend; }
 
+  // For an add, the value that it gives the key, or nullopt if it must be refused.
+  std::optional<std::string> SumIn(const ModelState& state, ModelContext& model) const {
+    const std::uint32_t old = state[slots.begin];
+    return ModelSum(old == 0 ? std::nullopt : std::optional(model.Value(old)), std::stoll(value));
+  }
+  bool IsRefusedIn(const ModelState& state, ModelContext& model) const {
+    return kind == Kind::kAdd && !SumIn(state, model);
+  }
+  static bool IsAnyRefused(std::span<const ModelWrite> writes, ModelState state,
+                           ModelContext& model) {
+    for (const ModelWrite& write : writes) {
+      if (write.IsRefusedIn(state, model)) {
+        return true;
+      }
+      write.ApplyTo(state, model);
+    }
+    return false;
+  }
+  // Most values are no integers, so few long batches would be written otherwise.
+  void MostlyAvoidRefusal(const ModelState& state, ModelContext& model) {
+    if (IsRefusedIn(state, model) && !model.random.OneIn(16)) {
+      kind = Kind::kAppend;
+    }
+  }
+
   template <typename Writer, typename... Options>
   auto Send(Writer& writer, const Options&... options) const {
     switch (kind) {
       case Kind::kDelete: return writer.Delete(key, options...);
       case Kind::kDeleteRange: return writer.DeleteRange(key, upper, options...);
-      case Kind::kAdd: return writer.Add(key, NumberIn(value), options...);
+      case Kind::kAdd: return writer.Add(key, std::stoll(value), options...);
       case Kind::kAppend: return writer.Append(key, value, options...);
       default: return writer.Put(key, value, options...);
     }
@@ -103,7 +133,7 @@ struct ModelWrite {
     if (!lifetime) {
       Send(batch);
     } else if (kind == Kind::kAdd) {
-      batch.AddWithExpiry(key, NumberIn(value), *lifetime);
+      batch.AddWithExpiry(key, std::stoll(value), *lifetime);
     } else {
       batch.AppendWithExpiry(key, value, *lifetime);
     }
@@ -111,7 +141,7 @@ struct ModelWrite {
 
   void ApplyTo(ModelState& state, ModelContext& model) const {
     for (std::size_t slot = slots.begin; slot < slots.end; ++slot) {
-      state[slot] = is_merge() ? model.NewValue(MergeInto(state[slot], model)) : number;
+      state[slot] = is_merge() ? model.NewValue(MergeInto(state, model)) : number;
     }
   }
 
@@ -126,16 +156,22 @@ struct ModelWrite {
   bool is_expired_put = false;  // A batch sends this delete as a put that has already expired.
 
  private:
-  static std::int64_t NumberIn(const std::string& text) {
-    std::int64_t parsed = 0;
-    const char* end = text.data() + text.size();
-    const auto result = std::from_chars(text.data(), end, parsed);
-    return result.ec == std::errc() && result.ptr == end ? parsed : 0;
+  // Some are padded, and some are so large that an add may overflow.
+  static std::string DrawInteger(Random& random) {
+    const std::string digits = std::to_string(random.Below(1'000));
+    switch (random.Below(8)) {
+      case 0: return digits + "\n";
+      case 1: return " +" + digits;
+      case 2: return "9223372036854775800";
+      case 3: return "-9223372036854775800";
+      default: return digits;
+    }
   }
 
-  std::string MergeInto(std::uint32_t old_number, ModelContext& model) const {
-    const std::string old = old_number == 0 ? "" : model.Value(old_number);
-    return kind == Kind::kAdd ? std::to_string(NumberIn(old) + NumberIn(value)) : old + value;
+  std::string MergeInto(const ModelState& state, ModelContext& model) const {
+    const std::uint32_t old = state[slots.begin];
+    return kind == Kind::kAdd ? SumIn(state, model).value()
+                              : (old == 0 ? "" : model.Value(old)) + value;
   }
 };
 

@@ -314,7 +314,7 @@ TEST(Repair, KeepsOperandsAndValuesThatExpire) {
         batch.Append("list", std::to_string(round));
         if (round == 1) {
           batch.Put("session", "s", end);
-          batch.Put("replaced", "old");
+          batch.Put("replaced", "70");
           batch.Delete("gone");
         } else {
           batch.Append("session", "+");

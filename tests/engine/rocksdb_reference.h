@@ -12,12 +12,14 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
+#include "engine/model_sum.h"
 #include "env/testing/temporary_directory.h"
 
 namespace firn::differential_test {
@@ -95,6 +97,36 @@ class RocksDbReference {
       Check(database_->Merge({}, family, write.key,
                              static_cast<char>(write.kind) + Time(now) + value));
     }
+  }
+
+  // Whether the last of `writes` is an add that must be refused, if its key had `value` before all.
+  static bool RefusesLast(std::span<const Operation> writes, std::optional<std::string> value) {
+    using enum Operation::Kind;
+    const Operation& last = writes.back();
+    for (const Operation& write : writes) {
+      const bool covers = write.kind == kDeleteRange
+                              ? write.key <= last.key && (!write.upper || last.key < *write.upper)
+                              : write.key == last.key;
+      if (write.is_read() || write.keyspace != last.keyspace || !covers) {
+        continue;
+      }
+      switch (write.kind) {
+        case kPut: value = write.value; break;
+        case kAdd: value = ModelSum(value, std::stoll(write.value)); break;
+        case kAppend: value = value.value_or("") + write.value; break;
+        case kMerge: value = MergeIn(write.keyspace, write.key, value, write.value); break;
+        default: value.reset();
+      }
+    }
+    return last.kind == kAdd && !value;
+  }
+
+  std::optional<std::string> Get(const Operation& write, std::int64_t now,
+                                 const Snapshot& snapshot = nullptr) const {
+    const Rows rows =
+        Read({.kind = Operation::Kind::kGet, .keyspace = write.keyspace, .key = write.key}, now,
+             snapshot);
+    return rows.empty() ? std::nullopt : std::optional(rows.front().second);
   }
 
   Rows Read(const Operation& read, std::int64_t now, const Snapshot& snapshot = nullptr) const {

@@ -13,11 +13,13 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "engine/engine_testing.h"
+#include "engine/model_sum.h"
 #include "engine/similar_values.h"
 
 namespace firn {
@@ -26,8 +28,9 @@ class History {
  public:
   struct Operation {
     std::string key;
-    std::optional<std::string> value;    // nullopt for a delete.
-    std::optional<std::string> until{};  // The exclusive end of a range delete.
+    std::optional<std::string> value;     // nullopt for a delete.
+    std::optional<std::string> until{};   // The exclusive end of a range delete.
+    std::optional<std::int64_t> added{};  // Set if an add of this number gives the value.
   };
   using Write = std::vector<Operation>;
   using Content = std::map<std::string, std::string>;
@@ -50,6 +53,14 @@ class History {
   void NoteDurable(std::size_t count) { durable_ = std::max(durable_, count); }
 
   const std::vector<Write>& writes() const { return writes_; }  // All started writes.
+  // Ignores range deletes.
+  std::optional<std::string> LastValueOf(const std::string& key) const {
+    std::optional<std::string> value;
+    for (const Operation& operation : writes_ | std::views::join) {
+      value = operation.key == key ? operation.value : value;
+    }
+    return value;
+  }
   std::size_t begun() const { return writes_.size(); }
   std::size_t acknowledged() const { return acknowledged_; }
   Bounds AfterKill() const { return {acknowledged_, writes_.size()}; }
@@ -205,6 +216,16 @@ class ScriptRunner {
     Write({{key, std::nullopt}}, to_disk);
   }
 
+  // Adds to each key in one batch, which must be refused if one of them holds no integer.
+  void Add(const std::vector<std::string>& keys, std::int64_t number, bool to_disk = false) {
+    History::Write write;
+    for (const std::string& key : keys) {
+      write.push_back(
+          {.key = key, .value = ModelSum(history_.LastValueOf(key), number), .added = number});
+    }
+    Write(std::move(write), to_disk);
+  }
+
   void Write(History::Write write, bool to_disk = false) {
     if (!is_open()) {
       return;
@@ -217,14 +238,27 @@ class ScriptRunner {
       options.applied_index = history_.begun() + 1;
     }
     WriteBatch batch;
+    bool has_adds = false;
+    bool is_refused = false;
     for (const History::Operation& operation : write) {
-      if (operation.until) {
+      if (operation.added) {
+        batch.Add(operation.key, *operation.added);
+        has_adds = true;
+        is_refused = is_refused || !operation.value;
+      } else if (operation.until) {
         batch.DeleteRange(operation.key, *operation.until);
       } else if (operation.value) {
         batch.Put(operation.key, *operation.value);
       } else {
         batch.Delete(operation.key);
       }
+    }
+    if (is_refused) {
+      const Result<void> refused = engine_.Write(batch, options);
+      if ((refused || refused.error().code != ErrorCode::kInvalidArgument) && Note(refused)) {
+        wrong_ = "an add was not refused";
+      }
+      return;
     }
     history_.Begin(std::move(write));
     const Result<void> written = engine_.Write(batch, options);
@@ -234,7 +268,8 @@ class ScriptRunner {
       if (options.durability == Durability::kDisk) {
         history_.NoteDurable(history_.begun());
       }
-    } else if (written.error().code != ErrorCode::kIo) {
+    } else if (written.error().code != ErrorCode::kIo ||
+               (has_adds && engine_.engine().for_replica().CheckWritable())) {  // A read failed.
       history_.TakeBack();
     } else {
       write_failed_ = true;  // Its outcome is unknown, and no write may follow it.

@@ -330,6 +330,25 @@ inline void PackedPages(ScriptRunner& runner, unsigned scale) {
   runner.Compact();
 }
 
+// Adds meet bare, padded and missing integers and other values, in memtables and in tables.
+inline void Counters(ScriptRunner& runner, unsigned scale) {
+  runner.Open();
+  for (unsigned round = 0; round < 2 * scale; ++round) {
+    runner.Write(
+        {{"bare", "7"}, {"padded", " +100\n"}, {"text", "9.90"}, {"missing", std::nullopt}});
+    if (round % 2 == 0) {
+      runner.Flush();
+    }
+    runner.Add({"bare", "text"}, 1, true);
+    runner.Add({"padded", "missing"}, 5);
+    runner.Add({"bare", "padded"}, -3, true);
+    runner.KillAndReopen();
+    runner.Add({"missing"}, 2);
+    runner.Compact();
+    runner.Add({"bare", "padded", "missing"}, 11);
+  }
+}
+
 inline std::vector<Script> AllScripts() {
   return {{"PutsOfMixedDurability", PutsOfMixedDurability},
           {"Batches", Batches},
@@ -353,6 +372,7 @@ inline std::vector<Script> AllScripts() {
            .compression = Compression::kZstd,
            .depends_on_wal_append = false},
           {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false},
+          {.name = "Counters", .run = Counters, .depends_on_wal_append = false},
           {.name = "EarlyRollOvers", .run = EarlyRollOvers, .depends_on_wal_append = false},
           {.name = "EarlyRollOversWithoutWal", .run = EarlyRollOvers, .wal = false}};
 }

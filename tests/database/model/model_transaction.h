@@ -82,6 +82,10 @@ class ModelTransaction {
       }
       return false;
     }
+    if (ModelWrite::IsAnyRefused(writes_, run_.state(), model_)) {
+      model_.RequireRefusal(committed, "a commit");
+      return false;
+    }
     model_.Require(committed, "commit");
     for (std::size_t slot = 0; !writes_.empty() && slot < reads_.size(); ++slot) {
       if (reads_[slot] == Read::kStoredValue && HasChanged(slot)) {
@@ -122,7 +126,16 @@ class ModelTransaction {
   }
 
   void Write(ModelWrite write) {
+    write.MostlyAvoidRefusal(view_, model_);
     write.SendTo(transaction_);
+    if (write.IsRefusedIn(view_, model_)) {  // Reads of the key fail until it is overwritten.
+      const std::size_t slot = write.slots.begin;
+      model_.RequireRefusal(transaction_.Get(write.key), "a transaction's get");
+      NoteRead(slot, is_overwritten_);
+      writes_.push_back(std::move(write));
+      write = ModelWrite::At(model_, slot, ModelWrite::Kind::kPut);
+      write.SendTo(transaction_);
+    }
     write.ApplyTo(view_, model_);
     if (!write.is_merge()) {
       Mark(is_overwritten_, write.slots);

@@ -64,15 +64,25 @@ class ColdCommit : public testing::Test {
   TestArchive archive_;
 };
 
-TEST_F(ColdCommit, AddsToAColdCounterMakeNoRequest) {
+TEST_F(ColdCommit, OthersWriteWhileAnAddDownloadsItsValueOnce) {
+  DuringNextDownload([this] { database().Put("unrelated", "x").value(); });
+  EXPECT_EQ(database().Increment("a").value(), 8);
+  EXPECT_FALSE(action_);
   const std::uint64_t before = archive_.Gets();
-  for (int i = 0; i < 100; ++i) {
+  for (int i = 0; i < 99; ++i) {
     database().Add("a", 1).value();
     archive_.scheduler->Advance(1ms);
   }
-  EXPECT_EQ(archive_.Gets(), before);
   EXPECT_EQ(database().Get("a").value(), "107");
-  EXPECT_GT(archive_.Gets(), before);
+  EXPECT_EQ(archive_.Gets(), before);
+}
+
+TEST_F(ColdCommit, AnAddSeesAWriteThatTurnsColdDuringItsDownload) {
+  DuringNextDownload([this] {
+    WriteColdTable("a", "20");
+    action_ = [this] { database().Put("unrelated", "x").value(); };
+  });
+  EXPECT_EQ(database().Increment("a").value(), 21);
 }
 
 TEST_F(ColdCommit, OthersWriteWhileATransactionValidatesAgainstAColdTable) {
