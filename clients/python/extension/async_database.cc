@@ -103,6 +103,19 @@ void DefineAsyncDatabase(py::module_& module, AsyncSourceClass& source) {
             self.BeforeWrite();
             return self.loop().Start(async::Write(self.keyspace(), std::move(operations), options));
           })
+      .def(
+          "increment",
+          [](const AsyncSource& self, py::handle key, std::int64_t number, py::handle durability,
+             py::handle expire_after) {
+            const WriteOptions options = WriteOptionsOf(durability, expire_after);
+            std::string bytes(TextOf(key).view);
+            self.BeforeWrite();
+            return self.loop().Start(
+                async::Increment(self.keyspace(), std::move(bytes), number, options),
+                [](std::int64_t sum) { return py::int_(sum); });
+          },
+          py::arg("key"), py::arg("number").noconvert(), py::arg("durability"),
+          py::arg("expire_after"))
       .def("keyspace", &StartKeyspace)
       .def("is_open", &AsyncSource::has_keyspace)
       .def("close_keyspace", &StartClosingKeyspace)
