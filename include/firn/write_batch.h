@@ -115,7 +115,7 @@ class WriteBatch {
   std::string operations_;
   std::size_t count_ = 0;
   std::vector<Section> sections_;  // Operations before the first go to the writing handle.
-  // A put has a lifetime, or a key or range overlaps the keys reserved for keyspaces.
+  // A put expires, or a key or range overlaps the keys reserved for keyspaces.
   bool needs_placement_ = false;
 };
 

@@ -85,6 +85,14 @@ class ManualClock final : public Clock {
     ++boot_;
   }
   void set_synchronized(bool is_synchronized) { is_synchronized_ = is_synchronized; }
+  // Becomes a clock of the same machine, as for the next process on it.
+  void CopyFrom(const ManualClock& other) {
+    now_ = other.now_.load();
+    error_ = other.error_.load();
+    booted_ = other.booted_.load();
+    boot_ = other.boot_.load();
+    is_synchronized_ = other.is_synchronized_.load();
+  }
 
  private:
   std::atomic<std::int64_t> now_{0};

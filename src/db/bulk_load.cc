@@ -44,6 +44,10 @@ class internal::OpenBulkLoad {
                : Put(key, value, EndAfter(target_.engine->UnixNow(), lifetime));
   }
 
+  Result<void> PutUntil(std::string_view key, std::string_view value, UnixTime wall_time) {
+    return Put(key, value, Shifted(wall_time, -target_.engine->WallOffset()));
+  }
+
   Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
     FIRN_TRY(target_.engine->CheckOpen());
     target_.state.setup.housekeeping->Wake();  // It watches the disk fill.
@@ -122,7 +126,7 @@ Result<void> BulkLoad::PutWithExpiry(std::string_view key, std::string_view valu
 }
 Result<void> BulkLoad::Put(std::string_view key, std::string_view value,
                            std::chrono::system_clock::time_point expires) {
-  return implementation_->Put(key, value, UnixTimeOf(expires));
+  return implementation_->PutUntil(key, value, UnixTimeOf(expires));
 }
 Result<void> BulkLoad::Finish() { return implementation_->Finish(); }
 

@@ -146,6 +146,7 @@ Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& d
   const auto versions = VersionSet::Fresh(
       files, directory, std::make_shared<TableDirectory>(files, directory, state.memory->cache()));
   versions->set_recorded_options(state.setup.environment.recorded_options);
+  versions->set_time(state.setup.TimeOfCopy());
   FIRN_TRY(versions->StartManifestFrom(edit));
   return unlinked_bytes;
 }

@@ -37,8 +37,9 @@ namespace {
 class Placement {
  public:
   // `lifetime`, if set, overrides the keyspace's default TTL.
-  Placement(std::size_t bytes, UnixTime now, std::optional<std::chrono::milliseconds> lifetime)
-      : now_(now), lifetime_(lifetime) {
+  Placement(std::size_t bytes, ElapsedTime::Moment time,
+            std::optional<std::chrono::milliseconds> lifetime)
+      : now_(time.now), wall_offset_(time.offset), lifetime_(lifetime) {
     operations_.reserve(bytes + bytes / 4);
   }
 
@@ -95,6 +96,9 @@ class Placement {
       EncodePutUntil(operations_, key, operation.value, EndAfter(now_, *lifetime));
     } else if (const auto own = LifetimeOf(operation); own && operation.kind != Kind::kMerge) {
       EncodePutUntil(operations_, key, WithoutExpiry(operation.value), EndAfter(now_, *own));
+    } else if (operation.kind == Kind::kPutWithExpiry && wall_offset_ != UnixTime{0}) {
+      EncodePutUntil(operations_, key, WithoutExpiry(operation.value),
+                     Shifted(ExpiryOf(operation.value), -wall_offset_));
     } else if (lifetime && operation.kind == Kind::kMerge && !HasTimes(operation.value)) {
       // A transaction may read the operand before the engine stamps its write time.
       const std::string operand = WithLifetime(operation.value, *lifetime);
@@ -117,6 +121,7 @@ class Placement {
 
   std::string operations_;
   const UnixTime now_;
+  const UnixTime wall_offset_;
   const std::optional<std::chrono::milliseconds> lifetime_;
 };
 
@@ -240,7 +245,7 @@ Result<void> DatabaseHandle::WriteToEngine(const WriteBatch& batch, const WriteO
 
 Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
                                           std::optional<std::chrono::milliseconds> lifetime) const {
-  Placement placement(batch.bytes(), engine_->UnixNow(), lifetime);
+  Placement placement(batch.bytes(), {engine_->UnixNow(), engine_->WallOffset()}, lifetime);
   std::vector<Keyspaces::Reference> keyspaces;
   const auto add = [&](std::string_view operations, const Keyspaces::Reference& keyspace) {
     if (keyspace != nullptr && !operations.empty()) {

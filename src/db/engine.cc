@@ -79,7 +79,7 @@ std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
   return core_->reads.NewIterator(options);
 }
 
-Snapshot Engine::SnapshotOf(SequenceNumber taken, std::shared_ptr<const View> view) const {
+Snapshot Engine::SnapshotOf(const SnapshotPoint& taken, std::shared_ptr<const View> view) const {
   EngineState& state = core_->state;
   return Snapshot(std::make_shared<internal::SnapshotHandle>(
       shared_from_this(), state.snapshots, taken,
@@ -88,7 +88,7 @@ Snapshot Engine::SnapshotOf(SequenceNumber taken, std::shared_ptr<const View> vi
 
 std::optional<Snapshot> Engine::SnapshotAt(SequenceNumber sequence) const {
   const std::optional<SequenceNumber> taken = core_->state.snapshots.TakePast(sequence);
-  return taken ? std::optional(SnapshotOf(*taken, nullptr)) : std::nullopt;
+  return taken ? std::optional(SnapshotOf({*taken}, nullptr)) : std::nullopt;
 }
 
 Result<RangeEstimate> Engine::Estimate(const ScanOptions& range) const {
@@ -156,6 +156,8 @@ std::shared_ptr<const View> Engine::CurrentViewReference() const { return core_-
 Keyspaces& Engine::keyspaces() const { return core_->keyspaces; }
 const Options& Engine::options() const { return core_->state.setup.options; }
 const Clock& Engine::clock() const { return core_->state.setup.scheduler().clock(); }
+UnixTime Engine::UnixNow() const { return core_->state.setup.UnixNow(); }
+UnixTime Engine::WallOffset() const { return core_->state.setup.ReadMoment().offset; }
 EngineObserver* Engine::observer() const { return core_->state.setup.environment.observer.get(); }
 
 const std::shared_ptr<FileSystem>& Engine::files() const {

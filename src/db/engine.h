@@ -32,6 +32,7 @@ namespace firn {
 
 class Keyspaces;
 struct EngineCore;
+struct SnapshotPoint;
 struct View;
 
 class Engine : public std::enable_shared_from_this<Engine> {
@@ -129,7 +130,10 @@ class Engine : public std::enable_shared_from_this<Engine> {
   const std::shared_ptr<FileSystem>& files() const;
   EngineObserver* observer() const;  // May be null.
   const Clock& clock() const;
-  std::chrono::milliseconds UnixNow() const { return clock().UnixNow(); }
+  // The database's own time (base/elapsed_time.h), in which all stored times are.
+  std::chrono::milliseconds UnixNow() const;
+  // Add it to a stored time to get the wall clock's, which users give and get.
+  std::chrono::milliseconds WallOffset() const;
 
   EngineCore& core() const { return *core_; }
 
@@ -137,7 +141,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   explicit Engine(std::unique_ptr<EngineCore> core);
 
   // Adopts a sequence from the SnapshotList. If `view` is null, reads use the current one.
-  Snapshot SnapshotOf(SequenceNumber taken, std::shared_ptr<const View> view) const;
+  Snapshot SnapshotOf(const SnapshotPoint& taken, std::shared_ptr<const View> view) const;
   static Error ScrubNeedsWriter();
 
  private:

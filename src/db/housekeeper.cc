@@ -34,7 +34,7 @@ void Housekeeper::LeaveSharedResources() {
 
 std::chrono::nanoseconds Housekeeper::Tick() {
   // Notices steps of the wall clock. During a sleep, that happens with each poll of the free space.
-  static_cast<void>(state_.tree.ConfirmedNow());
+  state_.tree.StoreTime();
   RefreshReserve();
   uses_.health.ReportChanges();
   uses_.health.ReportDamage();

@@ -212,8 +212,10 @@ class LocalChanges final : public internal::ChangeReader {
     entry.keyspace = "";
     if (operation.kind == Kind::kMerge) {
       // An operand from an early release has no write time, and counts as written when it is read.
-      SetOperandTimes(WriteTimeOf(operation.value).value_or(engine_->UnixNow()),
-                      LifetimeOf(operation.value), entry);
+      const UnixTime written = WriteTimeOf(operation.value).value_or(engine_->UnixNow());
+      SetOperandTimes(Shifted(written, engine_->WallOffset()), LifetimeOf(operation.value), entry);
+    } else if (entry.expires && ExpiryOf(operation.value) >= UnixTime{0}) {
+      entry.expires = TimePointOf(Shifted(ExpiryOf(operation.value), engine_->WallOffset()));
     }
     if (!IsKeyspaceKey(operation.key)) {
       return entry;

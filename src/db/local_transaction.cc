@@ -50,8 +50,7 @@ class LocalTransaction final : public internal::OpenTransaction {
     FIRN_TRY(failure);
     std::string buffer;
     FIRN_TRY_ASSIGN(key, handle->StoredKey(key, buffer));
-    return engine->core().reads.GetIn(*ViewWithOwnWrites(), key, {snapshot.sequence()}, *reads,
-                                      mode);
+    return engine->core().reads.GetIn(*ViewWithOwnWrites(), key, snapshot, *reads, mode);
   }
 
   Result<std::vector<std::optional<std::string>>> MultiGet(
@@ -89,7 +88,7 @@ class LocalTransaction final : public internal::OpenTransaction {
           const std::string add = IsAdd(operation) ? AsUncommittedAdd(operation.value) : "";
           operation.value = add.empty() ? operation.value : add;
           last_own = last_own.Next();
-          InsertOperation(operation, last_own, insertions, {.clock = engine->clock()});
+          InsertOperation(operation, last_own, insertions, {.setup = engine->core().state.setup});
           insertions.Drain();
           return {};
         });

@@ -97,7 +97,7 @@ class Opener {
 
   EngineState::Start MakeEmpty() {
     versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
-    versions_->StartClock(setup_.scheduler().clock());
+    KeepTime();
     active_ = std::make_shared<Memtable>();
     return TakeState();
   }
@@ -122,7 +122,7 @@ class Opener {
     const SequenceNumber last_before_skip = last_sequence_;
     const bool was_log_closed = versions_->clean_end().has_value();
     if (skips) {
-      last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
+      last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.WallNow());
     }
     if (!setup_.options.read_only) {
       FIRN_TRY(NoteRecoveryForArchive(last_before_skip));
@@ -151,6 +151,11 @@ class Opener {
   // Replayed changes keep their writer's retention, even if this open requests less.
   std::chrono::seconds ChangeRetention() const {
     return std::max(setup_.options.change_retention(), versions_->change_retention());
+  }
+
+  void KeepTime() {
+    using enum VersionSet::TimeUse;
+    versions_->KeepTime(setup_.time, setup_.replicated_time ? kReplicated : kOwn);
   }
 
   FileSystem& files() { return setup_.files(); }
@@ -219,7 +224,7 @@ class Opener {
     for (ManifestNumber manifest : listing_.manifests) {
       versions_->NoteExisting(manifest);
     }
-    versions_->StartClock(setup_.scheduler().clock());
+    KeepTime();
     if (std::string& recorded = setup_.environment.recorded_options;
         recorded.empty() || setup_.options.read_only) {
       recorded = versions_->recorded_options();
@@ -426,7 +431,7 @@ class Opener {
           // Skip flushed writes. They remain in the log after a crash between a flush and the
           // release of its segment.
           if (next > last_sequence_) {
-            InsertOperation(operation, next, *insertions_, {.clock = setup_.scheduler().clock()});
+            InsertOperation(operation, next, *insertions_, {.setup = setup_});
             last_sequence_ = next;
           }
           next = next.Next();

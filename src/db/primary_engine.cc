@@ -131,7 +131,8 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
         {.tree = state_.tree.flushed(),
          .last_sequence = recovered.last_sequence,
          .flush_soon = [this] { return FlushSoon(); },
-         .confirmed_now = [this] { return state_.tree.ConfirmedNow(); },
+         .confirmed_now = [this] { return state_.setup.time->ConfirmedNow(); },
+         .time = state_.setup.replicated_time ? nullptr : state_.setup.time,
          .report = [this](const Event& event) { events_.Report(event); },
          .sync_log = [this] { return state_.setup.options.wal ? writes_.Sync() : Result<void>(); },
          .recovered_sequence = recovered.last_before_skip,
@@ -372,6 +373,7 @@ Result<void> PrimaryEngine::ShutDown() {
   compactor_.RequestCancel();
   compactor_.Stop();
   flusher_.Stop();
+  state_.tree.StoreTime();
   state_.tree.RefuseInstalls();  // A bulk load may still run on another thread.
   housekeeper_.LeaveSharedResources();
   state_.memory->Stop();
@@ -442,6 +444,15 @@ Result<FlushResult> PrimaryEngine::Flush() {
   return writes_.FlushActive();
 }
 
+// A user who asks for a compaction wants the space of all keys that look expired. A replica also
+// compacts by itself.
+void PrimaryEngine::PrepareManualCompaction() {
+  if (!state_.setup.replicated_time && !state_.setup.options.read_only) {
+    state_.setup.time->ConfirmGap();
+  }
+  housekeeper_.RefreshReserve();
+}
+
 Result<CompactionResult> PrimaryEngine::CompactRange(const ScanOptions& options) {
   FIRN_TRY(state_.CheckOpen());
   FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(options));
@@ -450,7 +461,7 @@ Result<CompactionResult> PrimaryEngine::CompactRange(const ScanOptions& options)
     range = KeyRange{.smallest = bounds.lower,
                      .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))};
   }
-  housekeeper_.RefreshReserve();
+  PrepareManualCompaction();
   return compactor_.Run([this, &range]() -> Result<std::optional<CompactionPlan>> {
     if (!state_.view()->active->empty() || !state_.view()->frozen_newest_first.empty()) {
       FIRN_TRY(Flush());
@@ -467,7 +478,7 @@ Result<CompactionResult> PrimaryEngine::CompactLevel(int level) {
                      " cannot be compacted: choose a level from 0 to " +
                      std::to_string(kLevelCount - 2)};
   }
-  housekeeper_.RefreshReserve();
+  PrepareManualCompaction();
   return compactor_.Run([this, level]() -> Result<std::optional<CompactionPlan>> {
     return PlanLevel(*state_.view()->version, level);
   });
@@ -534,13 +545,15 @@ Result<void> PrimaryEngine::CheckInvariants() const {
 }
 
 Snapshot PrimaryEngine::TakeSnapshot() const {
-  return SnapshotOf(state_.snapshots.Take(), nullptr);
+  return SnapshotOf(state_.setup.replicated_time ? SnapshotPoint{state_.snapshots.Take()}
+                                                 : state_.snapshots.TakeAt(*state_.setup.time),
+                    nullptr);
 }
 
 Snapshot PrimaryEngine::TakeTimedSnapshot() const {
   FIRN_CHECK(state_.setup.replicated_time != nullptr);
   auto time = std::make_unique<SnapshotTime>(state_.setup.replicated_time, state_.snapshots);
-  const SequenceNumber taken = time->sequence();
+  const SnapshotPoint taken{time->sequence()};
   return Snapshot(std::make_shared<internal::SnapshotHandle>(
       shared_from_this(), state_.snapshots, taken,
       ViewHold{.lock = state_.tree.view().Hold().lock, .view = nullptr}, std::move(time)));

@@ -132,6 +132,7 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   // Runs after every change to the tree, on the same thread and before the next change.
   void AfterInstall(const TreeChange& change);
   void CleanUpAfterFlush(WalNumber min_live);
+  void PrepareManualCompaction();
   void ReviewSpace();
   void FollowReplica(const AppliedPoint& applied);
   void UpdateBackpressure();

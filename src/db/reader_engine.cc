@@ -34,7 +34,7 @@ Result<void> ReaderEngine::Stop() {
 // Keeps the View, because the writer's compactions do not know of the snapshot. Takes the sequence
 // first, so that the View has every write up to it.
 Snapshot ReaderEngine::TakeSnapshot() const {
-  const SequenceNumber taken = state_.snapshots.Take();
+  const SnapshotPoint taken = state_.snapshots.TakeAt(*state_.setup.time);
   return SnapshotOf(taken, state_.view());
 }
 

@@ -76,6 +76,7 @@ Result<ViewCopy> CopyView(const Engine& engine, std::chrono::seconds change_rete
       std::make_shared<TableDirectory>(copy.memory, copy.directory, state.memory->cache());
   const auto versions = VersionSet::Fresh(copy.memory, copy.directory, tables);
   versions->set_recorded_options(state.setup.environment.recorded_options);
+  versions->set_time(state.setup.TimeOfCopy());
   FIRN_TRY(versions->StartManifestFrom(flushed));
 
   std::vector<const Memtable*> memtables{view->active.get()};

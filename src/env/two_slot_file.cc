@@ -79,6 +79,8 @@ Result<TwoSlotFile::Newest> TwoSlotFile::Read(FileSystem& files, const std::stri
   if (!newest) {
     return Error{ErrorCode::kCorruption, path + ": checksum mismatch in both slots"};
   }
+  newest->other_bytes =
+      bytes.substr(std::min(bytes.size(), (1 - newest->slot_index) * kSlotBytes), kSlotBytes);
   return *std::move(newest);
 }
 

@@ -49,6 +49,7 @@ class TwoSlotFile {
   struct Newest {
     std::string bytes;
     std::size_t slot_index = 0;
+    std::string other_bytes{};  // The other slot, which may be invalid.
   };
   // Returns the newest valid slot. Errors: kNotFound, kCorruption (none valid), kUnsupported, kIo.
   static Result<Newest> Read(FileSystem& files, const std::string& path, const SlotFormat& format);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Expiring entries (kPutWithExpiry). The value starts with the expiry time in milliseconds since
-// 1970, as eight little-endian bytes. From then on no reader sees the entry, even through a
-// snapshot, and compactions drop it once the clock is confirmed (db/version/confirmed_clock.h).
+// 1970, as eight little-endian bytes. That is a time of the database (base/elapsed_time.h), or of
+// its cluster. From then on only earlier snapshots see the entry, and compactions may drop it.
 #pragma once
 
 #include <algorithm>
@@ -40,6 +40,14 @@ inline std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
 // Returns now + lifetime. Saturates at 1970, and at the maximum, which never expires.
 inline UnixTime EndAfter(UnixTime now, std::chrono::milliseconds lifetime) {
   return lifetime > UnixTime::max() - now ? UnixTime::max() : now + std::max(lifetime, -now);
+}
+
+// Converts between a database's time and the wall clock. The far future, which includes a stored
+// time that reads as negative, stays what it is. No time becomes 0, which often stands for none.
+inline UnixTime Shifted(UnixTime time, std::chrono::milliseconds offset) {
+  return offset == UnixTime{0} || time < UnixTime{0} || time == UnixTime::max()
+             ? time
+             : std::max(EndAfter(time, offset), UnixTime{1});
 }
 
 inline std::string WithExpiry(UnixTime expires, std::string_view value) {

@@ -63,6 +63,7 @@ void WriteBatch::Put(std::string_view key, std::string_view value) {
 void WriteBatch::Put(std::string_view key, std::string_view value,
                      std::chrono::system_clock::time_point expires) {
   NoteKey(key);
+  needs_placement_ = true;
   EncodePut(operations_, key, WithExpiry(UnixTimeOf(expires), value), Kind::kPutWithExpiry);
 }
 

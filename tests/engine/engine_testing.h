@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "db/compaction/version_order.h"
 #include "db/database_handle.h"
@@ -83,11 +84,9 @@ class TestEngine {
 
   // The clock keeps its value across reopens. Simulates one thread unless the options ask for more.
   Result<void> Open(const Options& options, const MergeOperators& merge_operators = {}) {
-    const auto elapsed = scheduler_ ? scheduler_->clock().Now() : std::chrono::nanoseconds(0);
-    scheduler_ =
-        std::make_shared<SteppedScheduler>(seed_, std::max(1U, options.background_threads));
-    scheduler_->Advance(elapsed);
-    scheduler_->SetWallClockError(wall_clock_error_);
+    auto next = std::make_shared<SteppedScheduler>(seed_, std::max(1U, options.background_threads));
+    next->manual_clock().CopyFrom(clock());
+    scheduler_ = std::move(next);
     auto engine = Engine::Open(
         {.files = files_,
          .scheduler = scheduler_,
@@ -134,6 +133,7 @@ class TestEngine {
   // Simulates power loss. `survival_percent` percent of the unsynced data survives.
   void CrashByPowerLoss(Random& random, std::optional<unsigned> survival_percent = std::nullopt) {
     Replace(memory_->CloneAfterPowerLoss(random, survival_percent));
+    clock().Reboot();
   }
 
   Result<void> Put(std::string_view key, std::string_view value, const WriteOptions& options = {}) {
@@ -168,11 +168,9 @@ class TestEngine {
         engine_, nullptr, internal::DatabaseHandle::OnDestruction::kLeavesOpen));
   }
 
-  // Lasts across reopens.
-  void SetWallClockError(std::chrono::milliseconds error) {
-    wall_clock_error_ = error;
-    scheduler_->SetWallClockError(error);
-  }
+  void SetWallClockError(std::chrono::milliseconds error) { scheduler_->SetWallClockError(error); }
+  // Changes of the clock last across reopens. Its Advance fires no timers, unlike the scheduler's.
+  ManualClock& clock() { return scheduler_->manual_clock(); }
 
   // These take effect at the next Open.
   void set_manifest_bytes_max(std::uint64_t bytes) { manifest_bytes_max_ = bytes; }
@@ -238,7 +236,6 @@ class TestEngine {
   }
 
   std::uint64_t seed_;
-  std::chrono::milliseconds wall_clock_error_{0};
   std::uint64_t manifest_bytes_max_ = VersionSet::kRollOverBytes;
   FormatLevel format_level_ = kNewestFormat;
   bool always_dense_ = false;
@@ -246,7 +243,7 @@ class TestEngine {
   std::function<Result<Retention>(const AppliedPoint&)> retention_;
   std::shared_ptr<MemoryFileSystem> memory_;
   std::shared_ptr<FaultyFileSystem> files_;
-  std::shared_ptr<SteppedScheduler> scheduler_;
+  std::shared_ptr<SteppedScheduler> scheduler_ = std::make_shared<SteppedScheduler>(seed_);
   std::shared_ptr<Engine> engine_;
 };
 

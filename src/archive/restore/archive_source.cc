@@ -52,6 +52,8 @@ class ArchiveSource final : public FollowSource {
     return tree_;
   }
 
+  TimeRecord time() const override { return tree_->time.value_or(TimeRecord::OfWallTime({})); }
+
   Result<TailChunk> ReadLog(SequenceNumber sequence) override {
     return tail_.Read(*manifest_.base, sequence);
   }

@@ -26,10 +26,16 @@ Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest&
   return tree;
 }
 
-Result<void> Replay::WriteTree(const VersionEdit& tree) {
+// A base without a time has the wall clock's. Two readings then confirm the earlier of them.
+Result<void> Replay::WriteTree(VersionEdit tree, UnixTime written_at) {
   versions_ =
       VersionSet::Fresh(environment_.files, directory_,
                         std::make_shared<TableDirectory>(environment_.files, directory_, nullptr));
+  if (!environment_.retention) {
+    const UnixTime confirmed = std::min(written_at, environment_.scheduler->clock().UnixNow());
+    versions_->set_time(tree.time.value_or(TimeRecord::OfWallTime(confirmed)));
+  }
+  tree.time.reset();
   return versions_->StartManifestFrom(tree);
 }
 

@@ -24,7 +24,8 @@ class Replay {
         directory_(std::move(directory)),
         point_(std::move(start)) {}
 
-  Result<void> WriteTree(const VersionEdit& tree);
+  // `written_at` is that of the base.
+  Result<void> WriteTree(VersionEdit tree, UnixTime written_at);
   // Skips a record that the tables have.
   Result<void> Apply(const ArchivedRecord& record);
   // Makes the records durable, in tables.

@@ -49,7 +49,7 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                  .format_level = job.environment.format_level,
                  .tier = files},
                 directory, base.point);
-  FIRN_TRY(replay.WriteTree(tree));
+  FIRN_TRY(replay.WriteTree(tree, base.written_at));
   const auto apply = [&](const ArchivedRecord& record) -> Result<bool> {
     FIRN_TRY(replay.Apply(record));
     return true;

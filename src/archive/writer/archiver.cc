@@ -120,7 +120,7 @@ Result<void> Archiver::OnStart(Start start) {
       since.count() > 0 ? state_.scheduler().clock().ExactUnixNow() - since : StampTime(0);
   {
     MutexLock lock(state_.mutex);
-    state_.bases.Start(std::exchange(start.tree, {}));
+    state_.bases.Start(std::exchange(start.tree, {}), start.time);
     state_.engine = std::move(start);
     cut_at_ = state_.Now();
     state_.proof.Start(state_.Now() - std::max(lag, StampTime(0)));

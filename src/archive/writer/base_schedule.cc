@@ -18,13 +18,16 @@ bool NamesPackedTable(const VersionEdit& tree) {
 
 }  // namespace
 
-void BaseSchedule::Start(FlushedTree tree) {
+void BaseSchedule::Start(FlushedTree tree, std::shared_ptr<ElapsedTime> time) {
+  time_ = std::move(time);
   tree_ = std::move(tree);
   based_.time = Now();
 }
 
 void BaseSchedule::ContinueRun(SequenceNumber start, const ArchiveBase& base) {
   based_run_ = {.start = start};
+  based_.wall_offset =
+      DecodeVersionEdit(base.tree).value_or(VersionEdit{}).time.value_or(TimeRecord{}).offset;
   based_.has_packed_pages = NamesPackedTable(DecodeVersionEdit(base.tree).value_or(VersionEdit{}));
   first_piece_ = base.first_piece;
   unbased_since_.reset();
@@ -92,7 +95,8 @@ BaseSchedule::Step BaseSchedule::NextStep(bool is_retry) const {
   const Time age = Now() - based_.time;
   const bool is_log_long = log_.pieces_end() >= first_piece_ + pace.pieces_per_flush;
   const bool is_required = backlog.run.number != based_run_.number || !HasServedAll() || is_retry ||
-                           LacksConversion() || age >= pace.collection_interval;
+                           LacksConversion() || age >= pace.collection_interval ||
+                           HasClockStepped();
   const bool shortens_long_log =
       is_log_long && (has_changed() || tree_.last_sequence >= backlog.last_sequence);
   const bool is_change_due =
@@ -123,8 +127,10 @@ CapturedTree BaseSchedule::Capture(const BaseUploader& uploader, bool is_repair)
       .is_uploaded = [&uploader](const std::string& name) { return uploader.IsUploaded(name); },
       .now = Now()};
   BasePlan plan = planner_.Plan(tree_, request);
-  captured_ = {installs_, backlog_.summary().committed_bytes, Now(), requests_,
-               NamesPackedTable(plan.tree)};
+  const TimeRecord time = time_ != nullptr ? time_->Record() : TimeRecord{};
+  plan.tree.time = time.offset != UnixTime{0} ? std::optional(time) : std::nullopt;
+  captured_ = {installs_,   backlog_.summary().committed_bytes, Now(), requests_,
+               time.offset, NamesPackedTable(plan.tree)};
   return {.tree = tree_, .plan = std::move(plan), .mark = mark, .is_repair = is_repair};
 }
 

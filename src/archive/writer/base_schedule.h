@@ -13,6 +13,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "archive/cold/archived_tables.h"
@@ -32,7 +33,8 @@ class BaseSchedule {
                const LogUploader& log)
       : setup_(setup), tables_(tables), backlog_(backlog), log_(log), planner_(setup) {}
 
-  void Start(FlushedTree tree);
+  // `time` is the one by which keys expire, or null for a replica.
+  void Start(FlushedTree tree, std::shared_ptr<ElapsedTime> time);
   // The claim continues the run of `base`, which therefore is this open's base too.
   void ContinueRun(SequenceNumber start, const ArchiveBase& base);
   // These two return the previous tree. Destroy it outside the lock, since that may delete files.
@@ -54,7 +56,8 @@ class BaseSchedule {
   // database was converted back for release 0.4.0.
   void ConsiderLastBase();
   bool IsLastBasePending() const {
-    return ((wants_last_base_ && has_changed()) || LacksConversion()) && MayCapture();
+    return ((wants_last_base_ && has_changed()) || LacksConversion() || HasClockStepped()) &&
+           MayCapture();
   }
 
   Step NextStep(bool is_retry) const;
@@ -78,12 +81,15 @@ class BaseSchedule {
     std::uint64_t log_bytes = 0;
     Time time{0};
     std::uint64_t requests = 0;
+    UnixTime wall_offset{0};
     // This describes the base, which may have other tables than the engine.
     bool has_packed_pages = false;
   };
 
   bool MayCapture(const LogBacklog::Summary& backlog) const;
   bool LacksConversion() const;
+  // A restore needs the offset between the stored expiry times and the wall clock.
+  bool HasClockStepped() const { return time_ && time_->Read().offset != based_.wall_offset; }
   bool has_changed() const { return installs_ != based_.installs; }
   Time Now() const { return setup_.scheduler->clock().Now(); }
 
@@ -94,6 +100,7 @@ class BaseSchedule {
   BasePlanner planner_;
 
   FlushedTree tree_;
+  std::shared_ptr<ElapsedTime> time_;
   std::uint64_t installs_ = 1;
   std::uint64_t requests_ = 0;
   int running_bulk_loads_ = 0;

@@ -71,6 +71,8 @@ class DirectorySource final : public FollowSource {
     return tree_;
   }
 
+  TimeRecord time() const override { return time_; }
+
   Result<TailChunk> ReadLog(SequenceNumber sequence) override {
     if (sequence < tree_->last_sequence.value_or(SequenceNumber{})) {
       return TailChunk{.records = {}, .is_last = true};
@@ -187,6 +189,7 @@ class DirectorySource final : public FollowSource {
     if (!super) {
       return tree_ == nullptr && IsBeingCreated() ? NoDatabase() : super.error();
     }
+    time_ = super->TimeToContinue();
     const ManifestPosition durable = super->durable;
     if (durable <= position_) {  // An older slot stands in while the newer one is being written.
       return {};
@@ -227,6 +230,7 @@ class DirectorySource final : public FollowSource {
   ManifestPosition position_;
   std::uint64_t manifest_bytes_ = 0;  // Up to position_.
   std::shared_ptr<const VersionEdit> tree_;
+  TimeRecord time_;
 
   LogTail tail_{*files_, directory_};
   SequenceNumber last_record_;   // The first sequence of the last record that tail_ returned.

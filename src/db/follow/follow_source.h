@@ -6,6 +6,7 @@
 
 #include <memory>
 
+#include "base/elapsed_time.h"
 #include "base/strong_id.h"
 #include "db/version/version_edit.h"
 #include "env/file_system.h"
@@ -31,6 +32,9 @@ class FollowSource {
   // `last_sequence`. Returns the same object while the tree is unchanged. It must include every
   // bulk load that ended before a record that ReadLog has returned.
   virtual Result<std::shared_ptr<const VersionEdit>> ReadTree() = 0;
+
+  // The writer's time, as of the last ReadTree.
+  virtual TimeRecord time() const = 0;
 
   // Returns the next records after `sequence`, without a gap: a few hundred kilobytes, or one large
   // record. They stay valid until the next ReadLog. `sequence` is the end of a record or a flushed

@@ -47,7 +47,7 @@ class RecordInserter {
     if (retention_.count() > 0) {
       Drain();
       InsertChange(queue_.memtable(), {record.first, last, record.operations},
-                   context_.clock.UnixNow(), retention_);
+                   context_.setup.UnixNow(), retention_);
     }
     return last;
   }
@@ -231,6 +231,7 @@ Result<bool> Follower::Advance(bool refreshes, const std::function<bool()>& give
   Result<bool> has_caught_up = false;
   if (refreshes) {
     refreshed_at_ = start;
+    followed_time_.reset();  // On another machine than the writer, follow each step of the clock.
     if (Result<void> refreshed = source_->Refresh(); !refreshed) {
       has_caught_up = std::move(refreshed).error();
     }
@@ -285,6 +286,10 @@ Result<bool> Follower::RunRound() {
     chunk = source_->ReadLog(applied_);
   }
   FIRN_TRY_ASSIGN(const std::shared_ptr<const VersionEdit> tree, source_->ReadTree());
+  if (const TimeRecord time = source_->time(); time != followed_time_) {
+    followed_time_ = time;
+    setup_.time->Continue(time);
+  }
   const bool has_changed = tree != installed_;
   if (has_changed) {
     const Result<bool> has_reread = Install(tree);
@@ -349,7 +354,7 @@ Result<void> Follower::Apply(std::span<const TailRecord> records) {
       Freeze();
       active = tree_.view().Get()->active;
     }
-    RecordInserter inserter(*active, {setup_.scheduler().clock(), &tree_.view()}, *installed_);
+    RecordInserter inserter(*active, {setup_, &tree_.view()}, *installed_);
     do {
       const Result<SequenceNumber> last = inserter.Insert(records.front());
       if (!last) {
@@ -442,7 +447,7 @@ Result<Follower::Pins> Follower::PinFiles(const VersionEdit& tree) {
 
 Result<std::shared_ptr<Memtable>> Follower::Reread(SequenceNumber flushed, SequenceNumber last) {
   std::shared_ptr<Memtable> memtable = uses_.memory.NewMemtable();
-  RecordInserter inserter(*memtable, {setup_.scheduler().clock()}, *installed_);
+  RecordInserter inserter(*memtable, {setup_}, *installed_);
   for (SequenceNumber reached = flushed; reached < last;) {
     FIRN_TRY_ASSIGN(const TailChunk chunk, source_->ReadLog(reached));
     for (const TailRecord& record : chunk.records) {

@@ -110,6 +110,7 @@ class Follower {
   std::uint64_t next_ticket_ FIRN_GUARDED_BY(mutex_) = 1;
   bool may_have_dropped_keyspaces_ FIRN_GUARDED_BY(mutex_) = false;
   // Set if a record was malformed. A part of it may be in the memtable, so nothing can follow.
+  std::optional<TimeRecord> followed_time_ FIRN_GUARDED_BY(mutex_);
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
   // The start of the first failed attempt since the reader last caught up.
   std::optional<std::chrono::nanoseconds> failing_since_ FIRN_GUARDED_BY(mutex_);

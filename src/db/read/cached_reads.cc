@@ -52,7 +52,7 @@ class ReadPath::CachedReadCall {
     if (snapshot_ != nullptr) {
       const internal::SnapshotHandle& handle = snapshot_->handle();
       batch_.sequence = handle.sequence();
-      batch_.time = handle.time() != nullptr ? handle.time()->now() : state.setup.ReadTime();
+      batch_.time = path_.TimeToRead(snapshot_);
       return handle.view() != nullptr ? *handle.view() : *state.tree.view().Peek();
     }
     for (;;) {

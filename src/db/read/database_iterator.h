@@ -44,6 +44,7 @@ class DatabaseIterator final : public IteratorHandle {
     ScanScope scope = ScanScope::kAll;
     std::shared_ptr<const MergeRegistry> merges{};  // May be null.
     UnixTime now{0};
+    UnixTime wall_offset{0};  // For expires().
     SnapshotTime* snapshot_time = nullptr;
   };
 
@@ -110,7 +111,11 @@ class DatabaseIterator final : public IteratorHandle {
     }
     return has_own_value_ ? own_value_ : merge_->value();
   }
-  std::optional<UnixTime> expires() const { return has_own_value_ ? own_expiry_ : std::nullopt; }
+  // By the wall clock. A replica's times have no offset.
+  std::optional<UnixTime> expires() const {
+    return has_own_value_ && own_expiry_ ? std::optional(Shifted(*own_expiry_, setup_->wall_offset))
+                                         : std::nullopt;
+  }
   SequenceNumber sequence() const { return merge_->sequence(); }
   Result<void> status() const {
     if (!usable_) {

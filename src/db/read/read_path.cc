@@ -129,16 +129,21 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
   return Found{};
 }
 
+UnixTime ReadPath::TimeToRead(const Snapshot* snapshot) const {
+  const std::optional<UnixTime> time =
+      snapshot != nullptr ? snapshot->handle().now() : std::nullopt;
+  return time ? *time : state_.setup.ReadTime();
+}
+
 bool ReadPath::HasExpired(std::optional<UnixTime> expires, const ValueRead& read) const {
   if (!expires || *expires < UnixTime{0}) {  // The stored time is unsigned.
     return false;
   }
   read.trace.expires = *expires;
-  SnapshotTime* const time = TimeOf(read.snapshot);
-  if (*expires <= (time != nullptr ? time->now() : state_.setup.ReadTime())) {
+  if (*expires <= TimeToRead(read.snapshot)) {
     return true;
   }
-  if (time != nullptr) {
+  if (SnapshotTime* const time = TimeOf(read.snapshot)) {
     time->NoteExpiry(*expires);
   }
   return false;
@@ -249,7 +254,7 @@ Result<std::vector<TracedRead>> ReadPath::MultiGetTraced(std::span<const std::st
 }
 
 Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
-                                                   SequenceNumber as_of, ReadSet& reads,
+                                                   const Snapshot& snapshot, ReadSet& reads,
                                                    ReadMode mode) const {
   FIRN_TRY(state_.CheckOpen());
   reads.AddKey(key);
@@ -257,11 +262,12 @@ Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string
   read_context.SetOwner(&view);
   ReadTrace trace;
   Lookup lookup = LookupFor(key, kSequenceMax, mode);
-  lookup.reader = as_of;
+  lookup.reader = snapshot.handle().sequence();
   FIRN_TRY_ASSIGN(const Found newest,
                   WithLoadedValue(view, FindWithOwnWrites(view, lookup, read_context, trace), mode,
                                   read_context));
-  const ValueContext context = ValueContextFor(mode);
+  const ValueContext context{
+      .merges = state_.setup.merges, .now = TimeToRead(&snapshot), .mode = mode};
   MergeResult value = newest ? MergeResult::Of(newest->kind, newest->value) : MergeResult{};
   if (newest && newest->kind == Kind::kMerge) {
     FIRN_TRY_ASSIGN(value, MergedValue(view, {lookup, *newest}, context, read_context));
@@ -303,7 +309,7 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
   if (usable && !bounds) {
     usable = bounds.error();
   }
-  SnapshotTime* const time = TimeOf(snapshot);
+  const ElapsedTime::Moment moment = state_.setup.ReadMoment();
   return std::make_unique<internal::DatabaseIterator>(
       internal::DatabaseIterator::Setup{
           .hold = std::move(hold),
@@ -314,8 +320,9 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
           .fill_cache = options.fill_cache,
           .scope = scope,
           .merges = state_.setup.merges,
-          .now = time != nullptr ? time->now() : state_.setup.ReadTime(),
-          .snapshot_time = time},
+          .now = snapshot != nullptr ? snapshot->handle().now().value_or(moment.now) : moment.now,
+          .wall_offset = moment.offset,
+          .snapshot_time = TimeOf(snapshot)},
       std::move(usable));
 }
 

@@ -52,7 +52,7 @@ class ReadPath {
 
   // Reads in a transaction's view, at its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
-                                           SequenceNumber as_of, ReadSet& reads,
+                                           const Snapshot& snapshot, ReadSet& reads,
                                            ReadMode mode) const;
   // If `usable` is an error, the iterator is empty and reports it. A transaction passes its own
   // `view`.
@@ -89,6 +89,7 @@ class ReadPath {
   // Resolves the newest version to a value, or nullopt if it is deleted or expired.
   Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
                         const ValueRead& read, ReadContext& read_context) const;
+  UnixTime TimeToRead(const Snapshot* snapshot) const;
   // Also notes the expiry in the trace and the snapshot.
   bool HasExpired(std::optional<UnixTime> expires, const ValueRead& read) const;
   ValueContext ValueContextFor(ReadMode mode) const;

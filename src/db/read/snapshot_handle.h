@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/fork.h"
@@ -25,19 +26,21 @@ namespace firn::internal {
 
 class SnapshotHandle {
  public:
-  // Adopts a sequence that is already registered in the list, which `engine` keeps alive. If `hold`
+  // Adopts a point that is already registered in the list, which `engine` keeps alive. If `hold`
   // has no View, reads use the current one.
-  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken,
-                 ViewHold hold, std::unique_ptr<SnapshotTime> time = nullptr)
+  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list,
+                 const SnapshotPoint& taken, ViewHold hold,
+                 std::unique_ptr<SnapshotTime> time = nullptr)
       : engine_(std::move(engine)),
         lock_(std::move(hold.lock)),
         list_(&list),
         taken_(taken),
         view_(std::move(hold.view)),
-        sequence_(*view_ != nullptr ? std::max(taken, (*view_)->oldest_readable) : taken),
+        sequence_(*view_ != nullptr ? std::max(taken.sequence, (*view_)->oldest_readable)
+                                    : taken.sequence),
         time_(std::move(time)) {}
   SnapshotHandle(std::shared_ptr<remote::ReadView> remote, SequenceNumber revision)
-      : taken_(revision), sequence_(revision), remote_(std::move(remote)) {}
+      : taken_{revision}, sequence_(revision), remote_(std::move(remote)) {}
   ~SnapshotHandle() {
     if (list_ != nullptr) {
       list_->Release(taken_, time_ != nullptr ? HistoryUse::kNone : HistoryUse::kRead);
@@ -49,7 +52,9 @@ class SnapshotHandle {
   SequenceNumber sequence() const { return sequence_; }
   // Null unless the engine is a reader.
   const std::shared_ptr<const View>& view() const { return *view_; }
-  // Null if values expire while the snapshot is open.
+  // Reads do not see what has expired by this time. If it is empty, they use the current one.
+  std::optional<UnixTime> now() const { return time_ != nullptr ? time_->now() : taken_.time; }
+  // Null unless a replica has taken the snapshot with its time.
   SnapshotTime* time() const { return time_.get(); }
   const Engine* engine() const { return engine_.get(); }
   bool IsIn(const SnapshotList& list) const { return &list == list_; }
@@ -60,7 +65,7 @@ class SnapshotHandle {
   const std::shared_ptr<const Engine> engine_;
   const std::shared_ptr<const FileLock> lock_;
   SnapshotList* const list_ = nullptr;
-  const SequenceNumber taken_;
+  const SnapshotPoint taken_;
   const ForkSafe<std::shared_ptr<const View>> view_;
   const SequenceNumber sequence_;
   const std::unique_ptr<SnapshotTime> time_;

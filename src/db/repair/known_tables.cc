@@ -98,6 +98,7 @@ Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& direct
   if (super) {
     known.clean_end = super->clean_end;
     known.recorded_options = super->recorded_options;
+    known.time = super->TimeToContinue();
     Result<ManifestContent> content = ReadManifest(files, directory, super->durable);
     if (content) {
       found = {{super->durable.manifest, content->edits.size()}, std::move(content->edits)};

@@ -23,6 +23,7 @@ struct KnownTables {
   std::string damage;  // Empty if SUPER and the manifest are intact.
   std::optional<CleanEnd> clean_end;
   std::string recorded_options;
+  std::optional<TimeRecord> time;
   std::unordered_set<TableNumber> removed;  // Removed by a recovered edit.
 };
 

@@ -233,6 +233,7 @@ class Repairer {
     }
     FIRN_TRY(blobs_.Finish(edit_));
     versions_->set_recorded_options(known_.recorded_options);
+    versions_->set_time(known_.time);
     FIRN_TRY(directory_.Commit(*versions_, edit_));
     return std::move(report_);
   }

@@ -135,7 +135,7 @@ bool Scrubber::ContinuePass(std::uint64_t step_bytes) {
       FirstTableIn(*tree_.version(), position_.table, position_.end);
   if (table == nullptr) {
     MoveTo({});
-    position_ = {.table = {}, .end = {}, .last_pass_end = setup_.UnixNow()};
+    position_ = {.table = {}, .end = {}, .last_pass_end = setup_.WallNow()};
     pausing_since_ = setup_.Now();
     passes_.fetch_add(1, std::memory_order_relaxed);
     return true;
@@ -230,7 +230,7 @@ void Scrubber::LoadPosition() {
   position_.offset = fields.Little<std::uint64_t>();
   position_.end = {fields.Little<std::uint64_t>()};
   position_.last_pass_end = UnixTime(fields.Little<std::uint64_t>());
-  const UnixTime now = setup_.UnixNow();
+  const UnixTime now = setup_.WallNow();
   if (now - kScrubPauseMax < position_.last_pass_end && position_.last_pass_end <= now) {
     pausing_since_ = setup_.Now() - (now - position_.last_pass_end);
   }

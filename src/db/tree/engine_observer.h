@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/elapsed_time.h"
 #include "base/stamp.h"
 #include "base/strong_id.h"
 #include "db/tree/observer_memory.h"
@@ -50,6 +51,7 @@ class EngineObserver {
     SequenceNumber last_sequence;
     std::function<Result<void>()> flush_soon;
     std::function<UnixTime()> confirmed_now;
+    std::shared_ptr<ElapsedTime> time;  // By which keys expire. Null for a replica.
     std::function<void(const Event& event)> report;
     std::function<Result<void>()> sync_log;  // Does nothing without a WAL.
     SequenceNumber recovered_sequence;       // Below last_sequence if the open has skipped some.

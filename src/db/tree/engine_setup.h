@@ -8,8 +8,10 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
+#include "base/elapsed_time.h"
 #include "db/tree/engine_observer.h"
 #include "db/tree/environment.h"
 #include "db/tree/replicated_time.h"
@@ -44,6 +46,8 @@ struct EngineSetup {
   // Null unless this is a replica's store.
   std::shared_ptr<ReplicatedTime> replicated_time =
       environment.retention ? std::make_shared<ReplicatedTime>() : nullptr;
+  // The time by which keys expire, unless there is a replicated one.
+  std::shared_ptr<ElapsedTime> time = std::make_shared<ElapsedTime>(environment.scheduler->clock());
   // Wake it after each change that the Housekeeper must notice (I-E31).
   std::shared_ptr<Alarm> housekeeping = std::make_shared<Alarm>();
 
@@ -54,9 +58,19 @@ struct EngineSetup {
   FileSystem& files() const { return *environment.files; }
   Scheduler& scheduler() const { return *environment.scheduler; }
   std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }
-  std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }
+  // For what people read. No lifetime may depend on it (I-C11).
+  UnixTime WallNow() const { return scheduler().clock().UnixNow(); }
+  // Lifetimes start at this time. A replica starts them itself.
+  UnixTime UnixNow() const { return replicated_time ? WallNow() : time->Now(); }
   // Reads do not see what has expired by this time.
-  UnixTime ReadTime() const { return replicated_time ? replicated_time->now() : UnixNow(); }
+  ElapsedTime::Moment ReadMoment() const {
+    return replicated_time ? ElapsedTime::Moment{replicated_time->now(), {}} : time->Read();
+  }
+  UnixTime ReadTime() const { return ReadMoment().now; }
+  // What a copy of the database continues.
+  std::optional<TimeRecord> TimeOfCopy() const {
+    return replicated_time ? std::nullopt : std::optional(time->Record());
+  }
   // For Backoff. Returns 0 if the file system cannot report it.
   std::uint64_t FreeBytes() const { return files().FreeBytes(directory).value_or(0); }
 };

@@ -31,7 +31,7 @@ struct Environment {
   std::optional<std::uint64_t> manifest_bytes_max{};  // Tests make manifests roll over early.
   // Derives the history retention from the replica state. Called at open, before any compaction,
   // and for each flushed state. `since` and the forgotten range never move back, and the prefix
-  // never changes. If null, no history is retained, and expiry follows the local clock.
+  // never changes. If null, no history is retained, and expiry follows the elapsed time.
   std::function<Result<Retention>(const AppliedPoint& applied)> retention{};
   bool logs_events = false;  // Writes EVENTS.log.
   // Destination of checkpoints and backups. Defaults to `files`.

@@ -70,7 +70,7 @@ void EventLog::Report(const Event& event) {
     return;
   }
   MutexLock lock(mutex_);
-  static_cast<void>(AppendLine(setup_, AsLine(event, setup_.UnixNow())));
+  static_cast<void>(AppendLine(setup_, AsLine(event, setup_.WallNow())));
 }
 
 }  // namespace firn

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tracks the latest published sequence and those of all open snapshots. Thread-safe. A forked child
-// neither registers its own snapshots nor releases its parent's.
+// Tracks the latest published sequence and the sequences and times of all open snapshots.
+// Thread-safe. A forked child neither registers its own snapshots nor releases its parent's.
 #pragma once
 
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "base/elapsed_time.h"
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/strong_id.h"
@@ -26,6 +28,13 @@ namespace firn {
 // Whether a snapshot reads the keys with history (Retention). One that does not may see any of
 // their versions or none, and so does not keep their history from being dropped.
 enum class HistoryUse : bool { kNone, kRead };
+
+// Where a snapshot reads. No key expires in it after `time`. A replica's snapshots have a
+// SnapshotTime instead, or read only keys that never expire.
+struct SnapshotPoint {
+  SequenceNumber sequence;
+  std::optional<UnixTime> time{};
+};
 
 class SnapshotList {
  public:
@@ -48,13 +57,44 @@ class SnapshotList {
     return sequence;
   }
 
-  void Release(SequenceNumber sequence, HistoryUse use) {
+  // The sequence and the time were current at one instant. Otherwise the snapshot could lack a key
+  // that was renewed in time, while this thread was preempted.
+  SnapshotPoint TakeAt(ElapsedTime& time) {
+    if (mark_.is_inherited()) {
+      return {.sequence = latest(), .time = time.Now()};
+    }
+    MutexLock lock(mutex_);
+    UnixTime now = time.Now();
+    SequenceNumber sequence = latest();
+    for (UnixTime later = time.Now(); later != now; later = time.Now()) {
+      now = later;
+      sequence = latest();
+    }
+    now = std::max(now, dropped_up_to_);  // The time may be slewed back a little.
+    with_history_.insert(sequence);
+    ++times_[now];
+    return {.sequence = sequence, .time = now};
+  }
+
+  // Returns the time, at most `confirmed`, by which expired data is invisible to all snapshots,
+  // including those that are taken later.
+  UnixTime DroppableUpTo(UnixTime confirmed) {
+    MutexLock lock(mutex_);
+    dropped_up_to_ = std::max(dropped_up_to_, confirmed);
+    return times_.empty() ? confirmed : std::min(confirmed, times_.begin()->first);
+  }
+
+  void Release(const SnapshotPoint& point, HistoryUse use) {
     if (mark_.is_inherited()) {
       return;
     }
     MutexLock lock(mutex_);
     Sequences& open = OpenWith(use);
-    open.erase(open.find(sequence));
+    open.erase(open.find(point.sequence));
+    if (const auto time = point.time ? times_.find(*point.time) : times_.end();
+        time != times_.end() && --time->second == 0) {
+      times_.erase(time);
+    }
     housekeeping_.Wake();
   }
 
@@ -168,6 +208,8 @@ class SnapshotList {
   mutable Mutex mutex_;
   Sequences with_history_ FIRN_GUARDED_BY(mutex_);
   Sequences without_history_ FIRN_GUARDED_BY(mutex_);
+  std::map<UnixTime, std::size_t> times_ FIRN_GUARDED_BY(mutex_);  // With the number of snapshots.
+  UnixTime dropped_up_to_ FIRN_GUARDED_BY(mutex_){0};
   std::vector<std::weak_ptr<const SequenceNumber>> loads_ FIRN_GUARDED_BY(mutex_);  // Ascending.
   Retention retention_ FIRN_GUARDED_BY(mutex_);
 };

@@ -167,6 +167,25 @@ Result<bool> Tree::Install(const TreeChange& change) {
   return installed;
 }
 
+void Tree::StoreTime() {
+  if (!versions_->IsStoredTimeOutdated() || uses_.background_error.stopped()) {
+    return;
+  }
+  {
+    MutexLock lock(mutex_);
+    if (installing_ || refuses_installs_) {
+      return;
+    }
+    installing_ = true;
+  }
+  if (const Result<void> written = versions_->Announce(); !written) {
+    uses_.background_error.Stop(written.error());
+  }
+  MutexLock lock(mutex_);
+  installing_ = false;
+  free_.NotifyAll();
+}
+
 void Tree::RefuseInstalls() {
   MutexLock lock(mutex_);
   refuses_installs_ = true;

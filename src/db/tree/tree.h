@@ -109,11 +109,13 @@ class Tree {
     return versions_->VerifyFiles(files);
   }
 
-  // See confirmed_clock.h.
-  UnixTime ConfirmedNow() const { return versions_->ConfirmedNow(); }
+  // Writes SUPER if the wall clock has stepped, or a witness has appeared. Otherwise a step would
+  // count as downtime after a power loss. Does nothing during an Install, which writes SUPER too.
+  void StoreTime();
   // Data that expired by this time may be removed for good.
   UnixTime DroppableUpTo() const {
-    return setup_.replicated_time ? setup_.replicated_time->DroppableUpTo() : ConfirmedNow();
+    return setup_.replicated_time ? setup_.replicated_time->DroppableUpTo()
+                                  : uses_.snapshots.DroppableUpTo(setup_.time->ConfirmedNow());
   }
 
   // Which manifest edits are durable.

@@ -18,6 +18,7 @@ constexpr SlotFormat kFormat{
 constexpr std::size_t kCleanEndOffset = 48;
 constexpr std::size_t kClockOffset = 72;
 constexpr std::size_t kOptionsOffset = 96;
+constexpr std::size_t kTimeOffset = kSlotBytes - 128;
 
 // An optional record in a slot's padding. Zeros mean absent.
 using Extension = std::pair<std::uint64_t, std::uint64_t>;
@@ -45,7 +46,7 @@ void StoreOptionsText(std::string& slot, std::string_view text, std::uint32_t sl
   PutLittle(record, static_cast<std::uint32_t>(text.size()));
   PutLittle(record, Crc32c(text, slot_checksum));
   record += text;
-  FIRN_CHECK(kOptionsOffset + record.size() <= slot.size(), text.size());
+  FIRN_CHECK(kOptionsOffset + record.size() <= kTimeOffset, text.size());
   slot.replace(kOptionsOffset, record.size(), record);
 }
 
@@ -55,6 +56,20 @@ std::string_view LoadOptionsText(std::string_view slot, std::uint32_t slot_check
   const auto checksum = in.Little<std::uint32_t>();
   const std::string_view text = in.Bytes(length);
   return in.ok() && checksum == Crc32c(text, slot_checksum) ? text : std::string_view();
+}
+
+void StoreTime(std::string& slot, const TimeRecord& time, std::uint32_t slot_checksum) {
+  std::string record = Encode(time);
+  PutLittle(record, Crc32c(record, slot_checksum));
+  slot.replace(kTimeOffset, record.size(), record);
+}
+
+std::optional<TimeRecord> LoadTime(std::string_view slot, std::uint32_t slot_checksum) {
+  Decoder in(slot.substr(std::min(slot.size(), kTimeOffset)));
+  const std::string_view fields = in.Bytes(TimeRecord::kEncodedBytes);
+  const auto checksum = in.Little<std::uint32_t>();
+  return in.ok() && checksum == Crc32c(fields, slot_checksum) ? DecodeTimeRecord(fields)
+                                                              : std::nullopt;
 }
 
 }  // namespace
@@ -79,6 +94,9 @@ std::string Encode(const SuperSlot& slot, std::size_t slot_index) {
   if (!slot.recorded_options.empty()) {
     StoreOptionsText(out, slot.recorded_options, checksum);
   }
+  if (slot.time) {
+    StoreTime(out, *slot.time, checksum);
+  }
   return out;
 }
 
@@ -98,15 +116,21 @@ Result<std::optional<SuperSlot>> DecodeSuperSlot(std::string_view bytes, std::si
   const auto [confirmed, unconfirmed] = LoadExtension(bytes, kClockOffset, slot->checksum);
   super.clock = {.confirmed = UnixTime(confirmed), .unconfirmed = UnixTime(unconfirmed)};
   super.recorded_options = LoadOptionsText(bytes, slot->checksum);
+  super.time = LoadTime(bytes, slot->checksum);
   return std::optional(std::move(super));
 }
 
 Result<SuperSlot> Superblock::Read(FileSystem& files, const std::string& directory) {
   FIRN_TRY_ASSIGN(const TwoSlotFile::Newest newest,
                   TwoSlotFile::Read(files, JoinPath(directory, kSuperFileName), kFormat));
-  FIRN_TRY_ASSIGN(const std::optional<SuperSlot> slot,
-                  DecodeSuperSlot(newest.bytes, newest.slot_index));
-  return *slot;
+  FIRN_TRY_ASSIGN(std::optional<SuperSlot> slot, DecodeSuperSlot(newest.bytes, newest.slot_index));
+  // The time lies in another sector than the head, so a torn write can lose it alone.
+  if (!slot->time) {
+    FIRN_TRY_ASSIGN(const std::optional<SuperSlot> older,
+                    DecodeSuperSlot(newest.other_bytes, 1 - newest.slot_index));
+    slot->time = older ? older->time : std::nullopt;
+  }
+  return *std::move(slot);
 }
 
 Result<void> Superblock::Verify(FileSystem& files, const std::string& directory,
@@ -141,13 +165,15 @@ Result<std::unique_ptr<Superblock>> Superblock::Open(FileSystem& files,
 }
 
 Result<void> Superblock::Write(ManifestPosition durable, std::optional<CleanEnd> clean_end,
-                               const ClockRecord& clock, const std::string& recorded_options) {
+                               const ClockRecord& clock, const std::string& recorded_options,
+                               const std::optional<TimeRecord>& time) {
   Result<void> written = file_->Write([&](std::uint64_t generation, std::size_t slot_index) {
     return Encode({.generation = generation,
                    .durable = durable,
                    .clean_end = clean_end,
                    .clock = clock,
-                   .recorded_options = recorded_options},
+                   .recorded_options = recorded_options,
+                   .time = time},
                   slot_index);
   });
   file_->ReleaseDescriptor();

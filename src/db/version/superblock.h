@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/elapsed_time.h"
 #include "base/strong_id.h"
 #include "db/version/version_edit.h"
 #include "env/file_system.h"
@@ -30,7 +31,7 @@ struct CleanEnd {
   friend bool operator==(const CleanEnd&, const CleanEnd&) = default;
 };
 
-// What a ConfirmedClock passes to the next process. Zeros if absent.
+// The time as releases up to 0.6.0 read and write it. A node's store has no other. Zeros if absent.
 struct ClockRecord {
   UnixTime confirmed{0};
   UnixTime unconfirmed{0};  // The oldest wall clock reading that awaits confirmation.
@@ -44,6 +45,12 @@ struct SuperSlot {
   std::optional<CleanEnd> clean_end{};
   ClockRecord clock{};
   std::string recorded_options{};  // See db/recorded_options.h. Empty if absent or damaged.
+  std::optional<TimeRecord> time{};
+
+  // What a process continues, whichever release wrote the slot.
+  TimeRecord TimeToContinue() const {
+    return time.value_or(TimeRecord::OfWallTime(clock.confirmed));
+  }
 
   friend bool operator==(const SuperSlot&, const SuperSlot&) = default;
 };
@@ -55,7 +62,8 @@ Result<std::optional<SuperSlot>> DecodeSuperSlot(std::string_view bytes, std::si
 
 class Superblock {
  public:
-  // Reads both slots. kNotFound when there is no SUPER, kCorruption when no slot is good.
+  // Reads both slots, and returns the newer. If that lacks `time`, it gets the older's. kNotFound
+  // when there is no SUPER, kCorruption when no slot is good.
   static Result<SuperSlot> Read(FileSystem& files, const std::string& directory);
 
   // Stricter than Read, for a SUPER whose last two writes succeeded: kCorruption unless every byte
@@ -70,7 +78,8 @@ class Superblock {
   // Persists `durable`. Blocks on disk I/O. Fails with kIo or kNoSpace; after kNoSpace either the
   // old or the new position applies until a later call succeeds. Not thread-safe.
   Result<void> Write(ManifestPosition durable, std::optional<CleanEnd> clean_end = std::nullopt,
-                     const ClockRecord& clock = {}, const std::string& recorded_options = {});
+                     const ClockRecord& clock = {}, const std::string& recorded_options = {},
+                     const std::optional<TimeRecord>& time = std::nullopt);
 
  private:
   explicit Superblock(std::unique_ptr<TwoSlotFile> file) : file_(std::move(file)) {}

@@ -32,6 +32,7 @@ enum class Field : std::uint8_t {
   kBlobUse = 15,
   kDense = 16,
   kConsumedBelow = 17,
+  kTime = 18,
 };
 
 // TableMeta::has_tried_packing, among the flags with which the field kDense begins.
@@ -202,6 +203,9 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, MappedVector<RangeTombs
       return {};
     }
     case Field::kChangeRetention: edit.change_retention.emplace(in.Varint()); return {};
+    case Field::kTime:
+      edit.time = DecodeTimeRecord(in.Bytes(TimeRecord::kEncodedBytes));
+      return edit.time ? Result<void>() : Malformed("illegal time record");
     case Field::kAppliedIndex: edit.applied_index = in.Varint(); return {};
     case Field::kReplicaState: edit.replica_state = std::string(in.String()); return {};
     case Field::kRangeTombstone: {
@@ -397,6 +401,10 @@ std::string Encode(const VersionEdit& edit) {
   }
   if (edit.last_sequence) {
     PutNumber(out, Field::kLastSequence, edit.last_sequence->value);
+  }
+  if (edit.time) {
+    PutField(out, Field::kTime);
+    out += Encode(*edit.time);
   }
   if (edit.change_retention) {
     PutNumber(out, Field::kChangeRetention,

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/elapsed_time.h"
 #include "base/strong_id.h"
 #include "db/version/applied_point.h"
 #include "db/version/table_meta.h"
@@ -49,6 +50,8 @@ struct VersionEdit {
   std::optional<std::chrono::seconds> change_retention;
   std::optional<std::uint64_t> applied_index;  // Index in the log that replaces the WAL.
   std::optional<std::string> replica_state;    // Opaque to the engine; stored with applied_index.
+  // Only in the base of an archive, which has no SUPER, and only if its offset is not 0.
+  std::optional<TimeRecord> time;
 
   // The newest format that any added file needs.
   FormatLevel format() const;

@@ -16,6 +16,12 @@ namespace {
 // can be inspected.
 constexpr std::uint64_t kHistoryBytesMax = std::uint64_t{256} << 10;
 
+ClockRecord ClockRecordOf(const TimeRecord& time) {
+  const UnixTime wall = std::max(std::chrono::floor<UnixTime>(time.wall()), UnixTime{0});
+  return {.confirmed = std::min(std::chrono::floor<UnixTime>(time.confirmed), wall),
+          .unconfirmed = wall};
+}
+
 }  // namespace
 
 VersionSet::VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
@@ -81,10 +87,18 @@ void VersionSet::NoteExisting(ManifestNumber manifest) {
   next_manifest_ = std::max(next_manifest_, manifest.Next());
 }
 
-void VersionSet::StartClock(const Clock& clock) {
-  const bool is_fresh = last_super_.generation == 0;
-  clock_ = std::make_unique<ConfirmedClock>(
-      clock, is_fresh ? ClockRecord{.confirmed = clock.UnixNow()} : last_super_.clock);
+void VersionSet::KeepTime(std::shared_ptr<ElapsedTime> time, TimeUse use) {
+  time_ = std::move(time);
+  time_use_ = use;
+  if (last_super_.generation != 0) {
+    time_->Continue(last_super_.TimeToContinue());
+  }
+}
+
+bool VersionSet::IsStoredTimeOutdated() const {
+  const TimeRecord time = time_->Record();
+  MutexLock lock(mutex_);
+  return stored_time_ && time.Supersedes(*stored_time_);
 }
 
 Result<void> VersionSet::StartManifest() {
@@ -250,14 +264,19 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
     ++super_writes_;
     super_is_settled_ = false;
   }
-  FIRN_TRY(super_->Write(position, clean_end, clock_ != nullptr ? clock_->Record() : ClockRecord{},
-                         recorded_options()));
+  std::optional<TimeRecord> time = time_ != nullptr ? time_->Record() : last_super_.time;
+  const ClockRecord clock = time ? ClockRecordOf(*time) : ClockRecord{};
+  if (time_use_ == TimeUse::kReplicated) {
+    time.reset();
+  }
+  FIRN_TRY(super_->Write(position, clean_end, clock, recorded_options(), time));
   if (other_manifest_) {  // Both slots now name the current manifest.
     static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(*other_manifest_))));
     other_manifest_.reset();
   }
   MutexLock lock(mutex_);
   durable_ = position;
+  stored_time_ = time;
   super_is_settled_ = true;
   return {};
 }

@@ -13,9 +13,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/elapsed_time.h"
 #include "base/mutex.h"
-#include "db/version/confirmed_clock.h"
 #include "db/version/manifest.h"
+#include "db/version/superblock.h"
 #include "db/version/version.h"
 #include "env/file_system.h"
 #include "firn/result.h"
@@ -72,11 +73,16 @@ class VersionSet {
   const std::string& recorded_options() const { return last_super_.recorded_options; }
   void set_recorded_options(std::string text) { last_super_.recorded_options = std::move(text); }
 
-  // Continues the clock that SUPER records, and stores it with each later write of SUPER. A Fresh
-  // set has no data to protect, so it trusts the wall clock. Call before StartManifest.
-  void StartClock(const Clock& clock);
-  // Requires StartClock. Thread-safe.
-  UnixTime ConfirmedNow() const { return clock_->Now(); }
+  // A node's store takes the time of its keys from the Raft log, so SUPER gets only a ClockRecord.
+  enum class TimeUse : bool { kOwn, kReplicated };
+  // Has `time` continue the time that SUPER records, if the set is not Fresh, and stores it with
+  // each later write of SUPER. Call before StartManifest.
+  void KeepTime(std::shared_ptr<ElapsedTime> time, TimeUse use);
+  // For a copy, instead of KeepTime: the time of the original.
+  void set_time(const std::optional<TimeRecord>& time) { last_super_.time = time; }
+  // Whether the next process would work out another time than this one has, unless SUPER is written
+  // again. Requires KeepTime. Thread-safe.
+  bool IsStoredTimeOutdated() const;
 
   // The state after the last successful Log. Only the logging thread may read it.
   const std::shared_ptr<const Version>& version() const { return state_.version; }
@@ -118,7 +124,8 @@ class VersionSet {
   const std::string directory_;
   const std::shared_ptr<TableDirectory> tables_;
   std::uint64_t roll_over_bytes_ = kRollOverBytes;
-  std::unique_ptr<ConfirmedClock> clock_;
+  std::shared_ptr<ElapsedTime> time_;
+  TimeUse time_use_ = TimeUse::kOwn;
 
   // Thread-safe.
   std::atomic<std::uint64_t> next_table_{1};
@@ -127,6 +134,7 @@ class VersionSet {
   // Counts the writes of SUPER that have started. A slot may be torn unless the last one succeeded.
   std::uint64_t super_writes_ FIRN_GUARDED_BY(mutex_) = 0;
   bool super_is_settled_ FIRN_GUARDED_BY(mutex_) = false;
+  std::optional<TimeRecord> stored_time_ FIRN_GUARDED_BY(mutex_);
 
   // Used only by the logging thread.
   State state_;

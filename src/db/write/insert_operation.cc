@@ -26,8 +26,9 @@ struct Changed {
   std::string value;
 };
 
-std::optional<Changed> ApplyTo(MergeResult value, std::string_view operand, const Clock& clock) {
-  const UnixTime now = HasTimes(operand) ? UnixTime{0} : clock.UnixNow();
+std::optional<Changed> ApplyTo(MergeResult value, std::string_view operand,
+                               const EngineSetup& setup) {
+  const UnixTime now = HasTimes(operand) ? UnixTime{0} : setup.UnixNow();
   if (!ApplyOperands(value, {&operand, 1}, {.now = now})) {
     return std::nullopt;
   }
@@ -48,7 +49,7 @@ std::optional<MergeResult> ReadCounter(const FoundOperand& operand, const Insert
   ReadContext read_context;
   read_context.SetOwner(view.get());
   Result<MergeResult> value =
-      MergedValue(*view, operand, {.now = context.clock.UnixNow()}, read_context);
+      MergedValue(*view, operand, {.now = context.setup.UnixNow()}, read_context);
   return value ? std::optional(*std::move(value)) : std::nullopt;
 }
 
@@ -60,7 +61,7 @@ std::optional<Changed> MergeIntoNewest(const Memtable& memtable, const Lookup& l
     return std::nullopt;
   }
   if (newest->kind != Kind::kMerge) {
-    return ApplyTo(MergeResult::Of(newest->kind, newest->value), operand, context.clock);
+    return ApplyTo(MergeResult::Of(newest->kind, newest->value), operand, context.setup);
   }
   OperandCombiner combiner;
   combiner.AddNewer(newest->value, newest->sequence);
@@ -71,7 +72,7 @@ std::optional<Changed> MergeIntoNewest(const Memtable& memtable, const Lookup& l
     return std::nullopt;
   }
   std::optional<MergeResult> counter = ReadCounter({lookup, *newest}, context);
-  return counter ? ApplyTo(*std::move(counter), operand, context.clock) : std::nullopt;
+  return counter ? ApplyTo(*std::move(counter), operand, context.setup) : std::nullopt;
 }
 
 }  // namespace

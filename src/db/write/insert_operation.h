@@ -3,7 +3,7 @@
 // Inserts the operations of a batch into a memtable.
 #pragma once
 
-#include "base/clock.h"
+#include "db/tree/engine_setup.h"
 #include "db/tree/view.h"
 #include "memtable/insertion_queue.h"
 #include "wal/operations.h"
@@ -11,7 +11,7 @@
 namespace firn {
 
 struct InsertContext {
-  const Clock& clock;
+  const EngineSetup& setup;  // For the time of operands that have none.
   // Where the base value of a hot counter is read from. Null during replay and in transactions.
   const CurrentView* view = nullptr;
 };

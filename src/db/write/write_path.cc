@@ -684,7 +684,7 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
         if (request.adds == nullptr || !IsAdd(operation) ||
             !request.adds->InsertSum(operation.key, sequence, insertions)) {
           InsertOperation(operation, sequence, insertions,
-                          {.clock = setup_.scheduler().clock(), .view = &tree_.view()});
+                          {.setup = setup_, .view = &tree_.view()});
         }
         return {};
       });
