@@ -18,7 +18,6 @@ import contextlib
 import enum
 import select
 import subprocess
-import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
@@ -98,8 +97,7 @@ class Target:
         return Target(self._agent, self._name, name)
 
     def put(self, key: str, value: str, expire_after: int | None = None) -> None:
-        expires = expire_after and int(time.time() * 1000) + expire_after  # For C and C++ batches.
-        self._access("put", key, value, expire_after, expires)
+        self._access("put", key, value, expire_after)
 
     def delete(self, key: str) -> None:
         self._access("delete", key)

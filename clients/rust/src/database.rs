@@ -100,8 +100,7 @@ impl Database {
     }
 
     /// Starts a bulk load into a keyspace of this database.
-    /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after). If the
-    /// handle has [`Disk`](crate::Durability::Disk), `finish` syncs the database before it returns.
+    /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after).
     pub fn bulk_load_into<'a>(&'a self, keyspace: &'a Keyspace) -> Result<BulkLoad<'a>> {
         if !self.is_same_database(keyspace) {
             return Err(Error::invalid_argument("the keyspace belongs to a different database"));
@@ -117,7 +116,8 @@ impl Database {
 
     /// Makes every acknowledged write survive power loss.
     pub fn sync(&self) -> Result<()> {
-        self.sync_database()
+        // SAFETY: The database is live.
+        unsafe { check(ffi::firn_sync(self.raw())) }
     }
 
     /// Writes the memtable to a table, and blocks until that is done.

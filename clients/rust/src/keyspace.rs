@@ -323,11 +323,6 @@ impl Keyspace {
         self.handle.raw()
     }
 
-    pub(crate) fn sync_database(&self) -> Result<()> {
-        // SAFETY: The database is live.
-        unsafe { check(ffi::firn_sync(self.raw())) }
-    }
-
     #[inline]
     pub(crate) fn is_same_database(&self, other: &Self) -> bool {
         // Each open has its own callbacks, even if there are none, and its keyspaces share them.

@@ -217,7 +217,7 @@ static void write_to_batch(void) {
   } else if (word_is(0, "append")) {
     firn_batch_append(batch, WORD(3), WORD(4));
   } else if (words[5] != NULL) {
-    firn_batch_put_until(batch, WORD(3), WORD(4), (uint64_t)number_at(6));
+    firn_batch_put_with_expiry(batch, WORD(3), WORD(4), (uint64_t)number_at(5));
   } else {
     firn_batch_put(batch, WORD(3), WORD(4));
   }

@@ -186,8 +186,7 @@ void WriteExpiring(WriteBatch& batch, const Words& words, milliseconds lifetime)
   } else if (words[0] == "append") {
     batch.AppendWithExpiry(*words[3], *words[4], lifetime);
   } else {
-    batch.Put(*words[3], *words[4],
-              std::chrono::sys_time<milliseconds>(milliseconds(std::stoll(*words[6]))));
+    batch.PutWithExpiry(*words[3], *words[4], lifetime);
   }
 }
 
