@@ -227,6 +227,15 @@ Result<std::int64_t> DatabaseHandle::Increment(std::string_view key, std::int64_
   return request.sum;
 }
 
+Result<std::vector<std::int64_t>> DatabaseHandle::WriteForSums(const WriteBatch& batch,
+                                                               const WriteOptions& options) const {
+  std::vector<std::int64_t> sums;
+  CommitRequest request;
+  request.sums = &sums;
+  FIRN_TRY(WriteToEngine(batch, options, request));
+  return sums;
+}
+
 Result<void> DatabaseHandle::WriteToEngine(const WriteBatch& batch, const WriteOptions& options,
                                            CommitRequest& request) const {
   request.operations = batch.encoded();

@@ -97,6 +97,9 @@ class DatabaseHandle {
   [[gnu::visibility("hidden")]] Result<std::int64_t> Increment(std::string_view key,
                                                                std::int64_t number,
                                                                const WriteOptions& options) const;
+  // Like Write, and returns the sum of each add. Not for a cluster.
+  [[gnu::visibility("hidden")]] Result<std::vector<std::int64_t>> WriteForSums(
+      const WriteBatch& batch, const WriteOptions& options) const;
   // For a cluster. They refer to the batch.
   [[gnu::visibility("hidden")]] Result<std::vector<remote::Mutation>> MutationsOf(
       const WriteBatch& batch) const;

@@ -314,10 +314,10 @@ remote::CommitResponse ParseCommitResponse(pbf_reader message) {
   while (message.next()) {
     switch (message.tag_and_type()) {
       case Varint(field::kRevision): response.revision = message.get_uint64(); break;
-      case Varint(field::kSums): response.sum = message.get_sint64(); break;
+      case Varint(field::kSums): response.sums.push_back(message.get_sint64()); break;
       case Delimited(field::kSums):
         for (const std::int64_t sum : message.get_packed_sint64()) {
-          response.sum = sum;
+          response.sums.push_back(sum);
         }
         break;
       default: message.skip();

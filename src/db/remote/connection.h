@@ -55,7 +55,7 @@ struct Mutation {
   std::uint64_t expire_after_ms = 0;
   std::uint64_t expires_at_ms = 0;
   bool never_expires = false;
-  bool returns_sum = false;  // For one kAdd of a commit.
+  bool returns_sum = false;  // For a kAdd.
 };
 
 struct ChangeRecord {
@@ -156,8 +156,8 @@ struct CommitRequest {
 
 // A malformed response leaves both fields unset, because the commit has succeeded nevertheless.
 struct CommitResponse {
-  std::uint64_t revision = 0;  // Of its last mutation, or the current one if it has none.
-  std::optional<std::int64_t> sum{};
+  std::uint64_t revision = 0;        // Of its last mutation, or the current one if it has none.
+  std::vector<std::int64_t> sums{};  // For the mutations that ask, in order.
 };
 
 // The pages that members push, in order. It moves to another member by itself. It keeps few pages

@@ -60,9 +60,9 @@ class ScriptedConnection : public Connection {
     for (const Mutation& mutation : request.mutations) {
       std::string& row = rows[std::string(mutation.key)];
       if (mutation.returns_sum) {
-        response.sum = (row.empty() ? 0 : std::stoll(row)) + mutation.delta;
+        response.sums.push_back((row.empty() ? 0 : std::stoll(row)) + mutation.delta);
       }
-      row = mutation.returns_sum ? std::to_string(response.sum.value_or(0)) : mutation.value;
+      row = mutation.returns_sum ? std::to_string(response.sums.back()) : mutation.value;
     }
     return response;
   }

@@ -187,23 +187,30 @@ Task<void> RemoteDatabase::Write(std::vector<Mutation> mutations, WriteOptions o
 
 Task<std::int64_t> RemoteDatabase::Increment(KeyspaceId keyspace, std::string_view key,
                                              std::int64_t number, WriteOptions options) const {
-  CommitRequest request;
-  request.mutations.push_back({.keyspace = keyspace,
-                               .kind = BatchEntry::Kind::kAdd,
-                               .key = key,
-                               .delta = number,
-                               .returns_sum = true});
-  FIRN_CO_TRY(ApplyWriteOptions(options, request.mutations));
+  std::vector<Mutation> mutations{{.keyspace = keyspace,
+                                   .kind = BatchEntry::Kind::kAdd,
+                                   .key = key,
+                                   .delta = number,
+                                   .returns_sum = true}};
+  FIRN_CO_TRY_ASSIGN(const auto sums, co_await WriteForSums(std::move(mutations), options));
+  co_return sums.front();
+}
+
+Task<std::vector<std::int64_t>> RemoteDatabase::WriteForSums(std::vector<Mutation> mutations,
+                                                             WriteOptions options) const {
+  FIRN_CO_TRY(ApplyWriteOptions(options, mutations));
+  const CommitRequest request{.mutations = std::move(mutations)};
   const Result<CommitResponse> response = co_await Commit(request);
   if (!response) {
     co_return WithAdviceForIncrement(response.error());
   }
-  if (!response->sum) {
+  if (std::ssize(response->sums) !=
+      std::ranges::count_if(request.mutations, &Mutation::returns_sum)) {
     co_return Error{ErrorCode::kCorruption,
                     "malformed response: the increment was applied, but its sum is missing; check "
                     "the member, and any proxy in front of it"};
   }
-  co_return *response->sum;
+  co_return response->sums;
 }
 
 Task<CommitResponse> RemoteDatabase::Commit(const CommitRequest& request) const {

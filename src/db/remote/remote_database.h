@@ -67,6 +67,9 @@ class RemoteDatabase {
   // Returns the sum. The keyspace's name and the key must outlive the task.
   Task<std::int64_t> Increment(KeyspaceId keyspace, std::string_view key, std::int64_t number,
                                WriteOptions options) const;
+  // Like Write, and returns the sum of each mutation that asks for it.
+  Task<std::vector<std::int64_t>> WriteForSums(std::vector<Mutation> mutations,
+                                               WriteOptions options) const;
   Task<CommitResponse> Commit(const CommitRequest& request) const;
   Result<WriteOutcome> Settle(std::string_view write_id) const;
   // The next read sees every write that was acknowledged before this call.

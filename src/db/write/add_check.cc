@@ -85,6 +85,12 @@ std::optional<std::string_view> AddCheck::Decide(bool pins_values) {
   return rewritten_;
 }
 
+std::vector<std::int64_t> AddCheck::AllSums() const {
+  std::vector<std::int64_t> numbers(sums_.size());
+  std::ranges::transform(sums_, numbers.begin(), &Sum::number);
+  return numbers;
+}
+
 Result<void> AddCheck::Run(Role role, bool pins_values) {
   for (Key& key : keys_) {
     key.value.reset();
@@ -160,7 +166,7 @@ Result<void> AddCheck::RunAdd(const BatchOperation& add, Role role, bool pins_va
   }
   last_sum_ = addition->sum;
   value.bytes = std::to_string(last_sum_);
-  sums_.push_back({value.kind(), MergeResult(value).Encode(), has_kept_expiry});
+  sums_.push_back({value.kind(), MergeResult(value).Encode(), has_kept_expiry, last_sum_});
   return {};
 }
 

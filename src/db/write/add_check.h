@@ -52,6 +52,7 @@ class AddCheck {
   // An error if the write is refused.
   const Result<void>& refusal() const { return refusal_; }
   std::int64_t last_sum() const { return last_sum_; }
+  std::vector<std::int64_t> AllSums() const;
 
  private:
   // A key's value, and what tells whether it is still current.
@@ -72,6 +73,7 @@ class AddCheck {
     Kind kind;
     std::string stored;
     bool has_kept_expiry;
+    std::int64_t number;
   };
   enum class Role : std::uint8_t { kWriter, kLeader };
 

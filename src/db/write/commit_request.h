@@ -11,6 +11,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "base/stamp.h"
 #include "firn/options.h"
@@ -63,8 +64,9 @@ struct CommitRequest {
   Result<void> result;
   std::uint64_t visible_sequence = 0;  // The write is visible from this sequence; 0: already is.
   std::int64_t sum = 0;                // Of its last add, unless it is replayed.
-  bool must_retry = false;             // Not written: for lack of memory or of values, or a pause.
-  bool is_held_back = false;           // Not written: the writer must pass the WriteGate.
+  std::vector<std::int64_t>* sums = nullptr;  // If the writer sets it, gets those of all adds.
+  bool must_retry = false;    // Not written: for lack of memory or of values, or a pause.
+  bool is_held_back = false;  // Not written: the writer must pass the WriteGate.
 
   // Returns null if no keyspace was dropped.
   const internal::Keyspace* FindDropped() const {

@@ -468,6 +468,9 @@ bool WritePath::PassesAddCheck(CommitRequest& request) {
   }
   request.operations = *operations;
   request.sum = request.adds->last_sum();
+  if (request.sums != nullptr) {
+    *request.sums = request.adds->AllSums();
+  }
   return true;
 }
 
