@@ -24,7 +24,7 @@ namespace firn::cli {
 namespace {
 
 Result<void> ServeStdio(const std::shared_ptr<FileSystem>& files, const std::string& directory,
-                        const DirectoryOpener& opener, int stop) {
+                        const DirectoryOpener& opener, bool is_kept, int stop) {
   const Options options = node::NodeOptions();
   FIRN_TRY_ASSIGN(
       const std::shared_ptr<Engine> engine,
@@ -39,7 +39,8 @@ Result<void> ServeStdio(const std::shared_ptr<FileSystem>& files, const std::str
   AddHandlers(dispatcher, *engine, log);
   node::StdioLoop loop(
       dispatcher, {.input = STDIN_FILENO, .output = STDOUT_FILENO, .stop = stop},
-      [](const std::string& text) { std::fprintf(stderr, "firn node: %s\n", text.c_str()); });
+      [](const std::string& text) { std::fprintf(stderr, "firn node: %s\n", text.c_str()); },
+      is_kept ? node::SyncerOf(*engine) : nullptr);
   Result<void> served = loop.Run();
   Result<void> closed = engine->Close();
   return served ? std::move(closed) : std::move(served);
@@ -51,13 +52,14 @@ void AddNodeCommand(const Command& firn) {
   const Command command =
       firn.Add("node", "Serve the JSON line protocol on stdin and stdout", R"(Examples:
   firn node                      use a temporary directory, removed on exit
-  firn node --data /tmp/n1       keep the data across restarts and crashes
+  firn node --data /tmp/n1       keep the data across crashes and power losses
   echo '{"src":"c0","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}' \
     | firn node
 
 Reads one JSON request per line from standard input and writes one reply per line to standard
 output. Diagnostics go to standard error. Exits at end of input, or on SIGINT, SIGTERM or SIGHUP.
-The directory must not be in use by another process.)");
+The directory must not be in use by another process. With --data, writes are synced before the
+replies leave, and pipelined requests share a sync.)");
   const auto& path = command.Option("--data", "Data directory, created if missing");
   const DirectoryOpener& opener = DirectoryOpener::AddTo(command);
   command.Run([&]() -> Result<int> {
@@ -70,7 +72,7 @@ The directory must not be in use by another process.)");
     const std::shared_ptr<FileSystem> files = PosixFileSystem();
     FIRN_TRY_ASSIGN(DataDirectory directory,
                     path.empty() ? DataDirectory::Temporary(files) : DataDirectory::Named(path));
-    FIRN_TRY(ServeStdio(files, directory.path(), opener, signals.descriptor()));
+    FIRN_TRY(ServeStdio(files, directory.path(), opener, !path.empty(), signals.descriptor()));
     FIRN_TRY(directory.Remove());
     return kOk;
   });

@@ -15,9 +15,9 @@ namespace firn::node {
 
 namespace {
 
-// A write is acknowledged once it would survive a process crash.
+// The reply waits for SyncerOf, so that pipelined writes share a sync.
 Result<Reply> Write(Engine& engine, CommitRequest& write) {
-  FIRN_TRY(engine.Write(write, {}));
+  FIRN_TRY(engine.Write(write, {.durability = Durability::kProcess}));
   return Reply{{"size_bytes", engine.CurrentViewReference()->active->data_bytes()}};
 }
 
@@ -307,7 +307,19 @@ Options NodeOptions() {
   options.level1_bytes_max = std::uint64_t{400} << 20;
   options.level_ratio = 10;
   options.background_threads = 1;  // The tables must not depend on the number of CPUs.
+  options.sync_interval = {};      // SyncerOf syncs what has to last.
   return options;
+}
+
+// Reads go on after a failure has stopped the writes, as long as they reveal nothing unsynced.
+std::function<Result<void>()> SyncerOf(Engine& engine) {
+  return [&engine, synced = engine.LatestSequence()]() mutable -> Result<void> {
+    if (const SequenceNumber latest = engine.LatestSequence(); latest != synced) {
+      FIRN_TRY(engine.Sync());
+      synced = latest;
+    }
+    return {};
+  };
 }
 
 void AddHandlers(Node& node, Engine& engine, PlainLog& log, std::size_t scan_reply_bytes_max) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 
 #include "cli/node/node.h"
 #include "cli/node/plain_log.h"
@@ -16,6 +17,9 @@ namespace firn::node {
 // The LSM shape that the protocol reports: 4 MiB memtables, level 0 compacted at four tables or 40
 // MiB, and each level ten times larger than the one above.
 Options NodeOptions();
+
+// Returns a function that syncs the handlers' writes, which are visible before that.
+std::function<Result<void>()> SyncerOf(Engine& engine);
 
 inline constexpr std::size_t kScanReplyBytesMax = std::size_t{256} << 20;
 

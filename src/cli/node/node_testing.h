@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "base/random.h"
 #include "cli/node/handlers.h"
 #include "cli/node/node.h"
 #include "env/testing/faulty_file_system.h"
@@ -22,11 +23,11 @@ class TestingNode {
   TestingNode() { Start(); }
 
   // Simulates kill -9 and a restart on the same files.
-  void KillAndRestart() {
-    std::shared_ptr<MemoryFileSystem> left = memory_->CloneAfterKill();
-    Stop();
-    memory_ = std::move(left);
-    Start();
+  void KillAndRestart() { RestartOn(memory_->CloneAfterKill()); }
+  // Likewise, but nothing survives that was not synced.
+  void LosePowerAndRestart() {
+    Random random(1);
+    RestartOn(memory_->CloneAfterPowerLoss(random, 0));
   }
 
   // Returns the reply without its newline, or "report: …".
@@ -47,6 +48,7 @@ class TestingNode {
     SayBody(R"({"type": "init", "msg_id": 0, "node_id": "n1", "node_ids": ["n1"]})");
   }
 
+  Node& node() { return *node_; }
   Engine& engine() { return *engine_; }
   SteppedScheduler& scheduler() { return *scheduler_; }
   FaultyFileSystem& files() { return *files_; }
@@ -68,6 +70,12 @@ class TestingNode {
     log_ = std::make_unique<PlainLog>(files_, kDirectory);
     node_ = std::make_unique<Node>();
     AddHandlers(*node_, *engine_, *log_);
+  }
+
+  void RestartOn(std::shared_ptr<MemoryFileSystem> left) {
+    Stop();
+    memory_ = std::move(left);
+    Start();
   }
 
   void Stop() {

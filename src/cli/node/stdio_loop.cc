@@ -93,6 +93,7 @@ Result<std::size_t> StdioLoop::WriteSome(std::string_view bytes) const {
 }
 
 Result<void> StdioLoop::Flush() {
+  FIRN_TRY(sync_ ? sync_() : Result<void>());
   std::string_view left = answers_;
   while (!left.empty()) {
     FIRN_TRY_ASSIGN(const Wake wake, Wait(descriptors_.output, POLLOUT));

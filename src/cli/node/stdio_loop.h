@@ -2,7 +2,7 @@
 //
 // Splits one descriptor's input into lines, feeds them to a Node, and writes the replies to
 // another. Replies are buffered only while complete lines are pending. A waiting client thus gets
-// its reply immediately, and a pipelining client costs one system call for many lines.
+// its reply immediately, and a pipelining client costs one sync and one write for many lines.
 //
 // Single-threaded. Memory is bounded by the longest line and the longest reply, because unread
 // replies apply backpressure to the input.
@@ -29,9 +29,14 @@ class StdioLoop {
     int stop = -1;  // The loop exits when this is readable; -1 disables it.
   };
 
-  // `report` is called for lines that cannot be answered.
-  StdioLoop(Node& node, Descriptors descriptors, std::function<void(const std::string&)> report)
-      : node_(node), descriptors_(descriptors), report_(std::move(report)) {}
+  // `report` is called for lines that cannot be answered. `sync`, unless it is null, is called
+  // before any reply leaves. If it fails, Run drops the buffered replies and returns the error.
+  StdioLoop(Node& node, Descriptors descriptors, std::function<void(const std::string&)> report,
+            std::function<Result<void>()> sync = nullptr)
+      : node_(node),
+        descriptors_(descriptors),
+        report_(std::move(report)),
+        sync_(std::move(sync)) {}
 
   // Runs until the input ends or `stop` becomes readable, and flushes all replies. Returns kIo if a
   // descriptor fails or the remaining replies are not read.
@@ -52,6 +57,7 @@ class StdioLoop {
   Node& node_;
   const Descriptors descriptors_;
   const std::function<void(const std::string&)> report_;
+  const std::function<Result<void>()> sync_;
   LineSplitter lines_{kLineBytesMax};
   std::string answers_;
   bool stopping_ = false;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cli/node/node_testing.h"
 
 namespace firn::node::stdio_loop_test {
 namespace {
@@ -148,6 +149,53 @@ TEST_F(StdioLoopTest, ReportsOutputFailure) {
   ASSERT_FALSE(ran);
   EXPECT_EQ(ran.error().code, ErrorCode::kIo);
   EXPECT_TRUE(ran.error().context.starts_with("write standard output: "));
+}
+
+class DurableLoopTest : public StdioLoopTest {
+ protected:
+  DurableLoopTest() { store_.Initialise(); }
+
+  // Pipelines the puts, and a get of the first key.
+  Result<void> Serve(int puts) {
+    for (int i = 0; i < puts; ++i) {
+      input_.Fill(Line(R"({"type": "memtable_put", "msg_id": 1, "value": "paid", "key": ")" +
+                       std::to_string(i) + "\"}") +
+                  "\n");
+    }
+    input_.Fill(Line(R"({"type": "memtable_get", "msg_id": 2, "key": "0"})") + "\n");
+    input_.CloseWrite();
+    return StdioLoop(store_.node(), {.input = input_.read_end(), .output = output_.write_end()},
+                     nullptr, SyncerOf(store_.engine()))
+        .Run();
+  }
+  std::uint64_t syncs() { return store_.engine().GetStatistics().wal_syncs; }
+
+  TestingNode store_;
+};
+
+TEST_F(DurableLoopTest, PipelinedWritesShareOneSyncAndSurvivePowerLoss) {
+  const std::uint64_t before = syncs();
+  ASSERT_TRUE(Serve(20));
+  EXPECT_EQ(syncs() - before, 1u);
+  EXPECT_EQ(std::ranges::count(Answers(), '\n'), 21);
+  store_.LosePowerAndRestart();
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_EQ(store_.engine().Get(std::to_string(i), {}).value().value, "paid") << i;
+  }
+}
+
+TEST_F(DurableLoopTest, SendsNoReplyAfterAFailedSync) {
+  store_.files().Plant({.kind = OperationKind::kSync, .for_ever = true});
+  const Result<void> ran = Serve(3);
+  ASSERT_FALSE(ran);
+  EXPECT_EQ(ran.error().code, ErrorCode::kIo);
+  EXPECT_EQ(Answers(), "");
+}
+
+TEST_F(DurableLoopTest, AnswersReadsAfterAFailedWrite) {
+  store_.files().Plant({.kind = OperationKind::kCommit, .for_ever = true});
+  ASSERT_TRUE(Serve(1));
+  EXPECT_TRUE(Answers().contains(R"("value": null)"));
 }
 
 }  // namespace
