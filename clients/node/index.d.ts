@@ -78,13 +78,22 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   del<K = KDefault> (key: K, options: DelOptions<K>): Promise<void>
 
   /**
-   * Adds an integer to a number that is stored as text, without reading it. Any other value counts as 0.
+   * Adds an integer to a 64-bit number that is stored as text. A missing key counts as 0. If the value is anything
+   * else, or the sum would overflow, the write fails with FIRN_INVALID_ARGUMENT and changes nothing.
    *
    * `add` and `append` bypass the value encoding. They are also methods of sublevels and chained batches, and
    * types of operation in `batch` and in `write` events. Both fail with LEVEL_NOT_SUPPORTED on a database or
    * sublevel that has a prewrite hook or an overridden method.
    */
   add<K = KDefault> (key: K, delta: number | bigint, options?: MergeOptions<K>): Promise<void>
+
+  /**
+   * Adds like `add`, by default 1, and resolves to the sum. The sum is a bigint if `delta` is one, or if it is not
+   * a safe integer. A `write` event shows an 'add'. A cluster that has a member of release 0.6.0 fails the call with
+   * LEVEL_NOT_SUPPORTED.
+   */
+  increment<K = KDefault> (key: K, delta: bigint, options?: MergeOptions<K>): Promise<bigint>
+  increment<K = KDefault> (key: K, delta?: number | bigint, options?: MergeOptions<K>): Promise<number | bigint>
 
   /** Appends bytes to a value without reading it. They bypass the value encoding. */
   append<K = KDefault> (key: K, bytes: string | Uint8Array, options?: MergeOptions<K>): Promise<void>
@@ -445,7 +454,7 @@ export interface Keyspace<KDefault = string, VDefault = string> extends BaseKeys
 export interface KeyspaceOptions<K, V> extends AbstractDatabaseOptions<K, V> {
   /** Overrides the database's option. Stored with the keyspace. */
   compression?: OpenOptions['compression']
-  /** The default time to live of later puts, in milliseconds; 0 for none. Stored with the keyspace. */
+  /** The default time to live of later puts, in milliseconds; 0 or Infinity for none. Stored with the keyspace. */
   expireAfter?: number | undefined
 }
 
@@ -454,7 +463,7 @@ export type Sublevel<TParent, KDefault = string, VDefault = string> =
   SublevelMethods<AbstractSublevel<TParent, Format, KDefault, VDefault>, KDefault, VDefault> &
   AbstractSublevel<TParent, Format, KDefault, VDefault>
 
-interface SublevelMethods<TSelf, KDefault, VDefault> extends Pick<BaseKeyspace<KDefault, VDefault>, 'put' | 'del' | 'add' | 'append' | 'clear' | 'snapshot'> {
+interface SublevelMethods<TSelf, KDefault, VDefault> extends Pick<BaseKeyspace<KDefault, VDefault>, 'put' | 'del' | 'add' | 'increment' | 'append' | 'clear' | 'snapshot'> {
   iterator<K = KDefault, V = VDefault> (options: IteratorOptions<K, V> & WithExpiry): ExpiryIterator<TSelf, K, V>
 
   /** Yields the writes to this sublevel, in its encodings. Keys and the bounds of a 'clear' lack the sublevel's prefix. */
@@ -556,9 +565,12 @@ export interface OpenOptions extends AbstractOpenOptions, IgnoredOptions {
   inMemory?: boolean | undefined
   /** Open a copy or a checkpoint without changing any file. */
   readOnly?: boolean | undefined
-  /** With 'disk', every write is like one with `sync`. Defaults to 'process'. */
+  /**
+   * What a write without the option `sync` survives once it resolves. Defaults to 'disk': a power loss. With
+   * 'process', a power loss may undo the last `syncInterval` of writes. It has no effect without a `wal`.
+   */
   durability?: 'process' | 'disk' | undefined
-  /** The most milliseconds before a write is synced in the background. Defaults to 100. */
+  /** The most milliseconds before an unsynced write is synced in the background. Defaults to 100. */
   syncInterval?: number | undefined
   /** Keep a write-ahead log. Without one, a crash loses the writes that are not flushed. */
   wal?: boolean | undefined
@@ -746,12 +758,15 @@ export type StartEndOptions<K> = RangeOptions<K>
 export type EncodingOptions<K, V> = Pick<AbstractPutOptions<K, V>, 'keyEncoding' | 'valueEncoding'>
 
 export interface WriteOptions {
-  /** Resolve only once the write is synced to disk and survives power loss. */
+  /**
+   * Overrides the database's `durability`: true is 'disk', and false is 'process'. An operation of a batch or a
+   * transaction can only ask for a sync. A cluster syncs every write.
+   */
   sync?: boolean | undefined
 }
 
 export interface ExpiryOptions {
-  /** The value's time to live in milliseconds, above 0. Overrides the keyspace's. */
+  /** The value's time to live in milliseconds, above 0, or Infinity for a permanent value. Overrides the keyspace's. */
   expireAfter?: number | undefined
 }
 

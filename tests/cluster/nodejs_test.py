@@ -10,6 +10,8 @@ from contextlib import AbstractAsyncContextManager
 
 import node_url
 from cluster import Cluster
+from faulty_machine import FaultyMachine, build_library
+from servers import Firn
 from waiting import LONG_SECONDS_MAX
 
 Grown = Callable[[Cluster, int], AbstractAsyncContextManager[Cluster]]
@@ -24,7 +26,8 @@ def run_tape(file: str, cluster: Cluster) -> None:
 
 def run_tape_in(folder: pathlib.Path | None, file: str, **environment: str) -> None:
     package = os.environ["FIRN_NODE_PACKAGE"]
-    environment |= {"LD_PRELOAD": os.environ.get("FIRN_PRELOAD", ""), "ASAN_OPTIONS": "detect_leaks=0"}
+    environment |= {"LD_PRELOAD": f"{os.environ.get("FIRN_PRELOAD", "")} {environment.get("LD_PRELOAD", "")}".strip(),
+                    "ASAN_OPTIONS": "detect_leaks=0"}
     done = subprocess.run(["node", f"{package}/test/cluster/{file}"], cwd=folder or package,
                           env=os.environ | environment, stdout=subprocess.PIPE, text=True,
                           errors="replace", timeout=LONG_SECONDS_MAX, check=False)
@@ -52,6 +55,12 @@ async def test_writes_and_transactions_survive_the_leader(grown: Grown) -> None:
         leader = await cluster.leader()
         cluster.nodes.sort(key=lambda node: node is not leader)
         await asyncio.to_thread(run_tape, "failover.js", cluster)
+
+
+def test_a_stalled_disk_blocks_no_call_and_a_wrong_clock_shortens_no_lifetime(tmp_path: pathlib.Path) -> None:
+    machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+    with Firn(tick="10ms") as node:
+        run_tape_in(None, "faulty-machine.js", FIRN_URL=f"firn://{node.addresses['client']}", **machine.environment)
 
 
 def test_tls_works_beside_the_openssl_of_nodejs(tmp_path: pathlib.Path) -> None:

@@ -47,15 +47,16 @@ def build_library(directory: pathlib.Path) -> pathlib.Path:
 
 
 class FaultyMachine:
-    """A server runs on it if it starts with `wrapper`."""
+    """A server runs on it if it starts with `wrapper` or `environment`."""
 
     def __init__(self, library: pathlib.Path, file: pathlib.Path) -> None:
         file.write_bytes(bytes(LAYOUT.size))
         with file.open("r+b") as opened:
             self._shared = mmap.mmap(opened.fileno(), 0)
         self._numbers = memoryview(self._shared)[:24].cast("q")
-        self.wrapper = ["env", f"LD_PRELOAD={library}", f"MACHINE_FAULTS={file}",
-                        "ASAN_OPTIONS=verify_asan_link_order=0"]
+        self.environment = {"LD_PRELOAD": str(library), "MACHINE_FAULTS": str(file),
+                            "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        self.wrapper = ["env", *(f"{name}={value}" for name, value in self.environment.items())]
 
     def skip(self, seconds: int) -> None:
         """Lets time pass in an instant, as it does for a suspended machine."""

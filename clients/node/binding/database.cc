@@ -45,6 +45,14 @@ Result<void> CheckStrictCopy(const Database& database, bool is_strict, const std
   return {};
 }
 
+bool SyncsByDefault(const Database& database) {
+  if (database.is_remote()) {
+    return false;
+  }
+  const Options& options = internal::DatabaseHandle::Of(database).engine().options();
+  return options.wal && options.durability == Durability::kDisk;
+}
+
 using Info = Napi::CallbackInfo;
 
 // Closing a connection takes a round trip, for which the garbage collector must not wait. Only a
@@ -130,7 +138,6 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   // Resolves to the handle of the database's own keys.
   Napi::Value Open(const Info& info) {  // location, options
     const auto self = std::make_shared<Napi::Reference<Napi::Value>>(Napi::Persistent(info.This()));
-    const bool syncs = BytesOf(info[1].As<Napi::Object>().Get("durability")) == "disk";
     const auto warnings = std::make_shared<MirrorWarnings>();
     return opening_->AddWithValue(
         Env(),
@@ -143,12 +150,12 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
           }
           return opened;
         },
-        [this, self, syncs, warnings](Napi::Env env, Opened& opened) {
+        [this, self, warnings](Napi::Env env, Opened& opened) {
           database_ = Share(std::move(opened.database), Classes::Of(env).dispatcher->loop());
           cluster_ = internal::DatabaseHandle::Of(*database_).remote();
           queues_ = std::make_shared<Queues>(
               Queues{.is_remote = database_->is_remote(),
-                     .syncs_each_write = syncs,
+                     .syncs_by_default = SyncsByDefault(*database_),
                      .mirror_warnings = database_->GetMirrorStatus() ? warnings : nullptr});
           reader_ = std::move(opened.reader);
           return HeldKeyspace::New(env, database_, queues_);
@@ -192,8 +199,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
   // Runs on the read queue, so that a transaction that holds writes back can open a keyspace.
   Napi::Value OpenKeyspace(const Info& info) {  // name, options
-    return queues_->reads->AddWithValue(
-        Env(),
+    Work work = WorkWithValue(
         [database = database(),
          open = KeyspaceOpenerOf(BytesOf(info[0]), info[1].As<Napi::Object>())] {
           return open(*database);
@@ -201,6 +207,8 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
         [queues = queues_](Napi::Env env, Database& keyspace) {
           return HeldKeyspace::New(env, std::make_shared<Database>(std::move(keyspace)), queues);
         });
+    work.is_slow = true;  // A new keyspace takes a sync, which no get must wait for.
+    return queues_->reads->Add(Env(), std::move(work));
   }
 
   Napi::Value ListKeyspaces(const Info& /*info*/) {

@@ -115,7 +115,7 @@ std::vector<Operation> OperationsOf(const Napi::CallbackInfo& info,
     const Napi::Value keyspace = has_keyspaces ? info[1].As<Napi::Array>().Get(i) : Napi::Value();
     operation.keyspace = keyspace.IsObject() ? HeldKeyspace::Of(keyspace) : own;
     if (has_expiry) {
-      operation.expire_after = DurationOf(info[2].As<Napi::Array>().Get(i));
+      operation.expire_after = LifetimeOf(info[2].As<Napi::Array>().Get(i));
     }
   }
   return operations;
@@ -129,9 +129,10 @@ Napi::Function HeldKeyspace::Define(Napi::Env env) {
        InstanceMethod<&Self::GetSync>("getSync"), InstanceMethod<&Self::GetMany>("getMany"),
        InstanceMethod<&Self::HasMany>("hasMany"), InstanceMethod<&Self::Put>("put"),
        InstanceMethod<&Self::Delete>("del"), InstanceMethod<&Self::Write>("write"),
-       InstanceMethod<&Self::Clear>("clear"), InstanceMethod<&Self::Estimate>("estimate"),
-       InstanceMethod<&Self::Compact>("compact"), InstanceMethod<&Self::NewScan>("scan"),
-       InstanceMethod<&Self::NewSnapshot>("snapshot"), InstanceMethod<&Self::NewChanges>("changes"),
+       InstanceMethod<&Self::Increment>("increment"), InstanceMethod<&Self::Clear>("clear"),
+       InstanceMethod<&Self::Estimate>("estimate"), InstanceMethod<&Self::Compact>("compact"),
+       InstanceMethod<&Self::NewScan>("scan"), InstanceMethod<&Self::NewSnapshot>("snapshot"),
+       InstanceMethod<&Self::NewChanges>("changes"),
        InstanceMethod<&Self::NewBulkLoad>("bulkLoad")});
 }
 
@@ -223,43 +224,55 @@ Napi::Value HeldKeyspace::HasMany(const Napi::CallbackInfo& info) {  // keys, sn
                   ValuesConverter(ReadMode::kKeysOnly, false));
 }
 
-Napi::Value HeldKeyspace::AddWrite(Operation operation, bool sync) const {
+Napi::Value HeldKeyspace::AddWrite(Operation operation,
+                                   std::optional<Durability> durability) const {
   std::vector<Operation> operations;
   operations.emplace_back(std::move(operation)).keyspace = keyspace();
-  return queues_->AddWrite(Env(), WriteWork(std::move(operations), sync));
+  return queues_->AddWrite(Env(), WriteWork(std::move(operations), durability));
 }
 
 Napi::Value HeldKeyspace::Put(const Napi::CallbackInfo& info) {  // key, value, sync, time to live
   return AddWrite(
-      {.key = BytesOf(info[0]), .value = BytesOf(info[1]), .expire_after = DurationOf(info[3])},
-      info[2].ToBoolean());
+      {.key = BytesOf(info[0]), .value = BytesOf(info[1]), .expire_after = LifetimeOf(info[3])},
+      DurabilityOf(info[2]));
 }
 
 Napi::Value HeldKeyspace::Delete(const Napi::CallbackInfo& info) {  // key, sync
-  return AddWrite({.kind = Operation::Kind::kDelete, .key = BytesOf(info[0])}, info[1].ToBoolean());
+  return AddWrite({.kind = Operation::Kind::kDelete, .key = BytesOf(info[0])},
+                  DurabilityOf(info[1]));
 }
 
 Napi::Value HeldKeyspace::Write(const Napi::CallbackInfo& info) {  // See OperationsOf; sync
-  return queues_->AddWrite(Env(), WriteWork(OperationsOf(info, keyspace()), info[3].ToBoolean()));
+  return queues_->AddWrite(Env(), WriteWork(OperationsOf(info, keyspace()), DurabilityOf(info[3])));
+}
+
+Napi::Value HeldKeyspace::Increment(
+    const Napi::CallbackInfo& info) {  // As for Write, with one add.
+  std::vector<Operation> operations = OperationsOf(info, keyspace());
+  const auto sum = operations.at(0).sum = std::make_shared<std::int64_t>();
+  Work work = WriteWork(std::move(operations), DurabilityOf(info[3]));
+  work.make_value = [sum](Napi::Env env) { return Napi::BigInt::New(env, *sum); };
+  return queues_->AddWrite(Env(), std::move(work));
 }
 
 Napi::Value HeldKeyspace::Clear(const Napi::CallbackInfo& info) {  // options, snapshot
   const auto given = info[0].As<Napi::Object>();
   ScanOptions range = RangeOf(given);
-  const bool sync = given.Get("sync").ToBoolean();
+  const std::optional<Durability> durability = DurabilityOf(given.Get("sync"));
   const std::int64_t limit = given.Get("limit").ToNumber().Int64Value();
   if (IsEmptyRange(range)) {
-    return queues_->AddWrite(Env(), WriteWork({}, false));
+    return queues_->AddWrite(Env(), WriteWork({}, Durability::kProcess));
   }
   // A snapshot taken here would lack the earlier writes that are still queued.
   const SharedSnapshot snapshot = SnapshotOf(info[1]);
   if (limit < 0 && snapshot == nullptr) {
     return AddWrite(
-        {.kind = Operation::Kind::kDeleteRange, .key = range.lower, .value = range.upper}, sync);
+        {.kind = Operation::Kind::kDeleteRange, .key = range.lower, .value = range.upper},
+        durability);
   }
-  auto clear = [keyspace = keyspace(), range, limit, sync, snapshot]() mutable {
+  auto clear = [keyspace = keyspace(), range, limit, durability, snapshot]() mutable {
     range.snapshot = PointerTo(snapshot);
-    return ClearSome(*keyspace, range, limit, WriteOptionsOf(sync));
+    return ClearSome(*keyspace, range, limit, {.durability = durability});
   };
   return queues_->AddWrite(Env(), {.run = std::move(clear)});
 }

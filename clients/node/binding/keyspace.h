@@ -29,7 +29,7 @@ class HeldKeyspace final : public Napi::ObjectWrap<HeldKeyspace> {
   template <typename Convert>
   Napi::Value ReadKeys(const Napi::CallbackInfo& info, std::vector<std::string> keys, ReadMode mode,
                        Convert convert) const;
-  Napi::Value AddWrite(Operation operation, bool sync) const;
+  Napi::Value AddWrite(Operation operation, std::optional<Durability> durability) const;
 
   Napi::Value Close(const Napi::CallbackInfo& info);
   Napi::Value Get(const Napi::CallbackInfo& info);
@@ -39,6 +39,7 @@ class HeldKeyspace final : public Napi::ObjectWrap<HeldKeyspace> {
   Napi::Value Put(const Napi::CallbackInfo& info);
   Napi::Value Delete(const Napi::CallbackInfo& info);
   Napi::Value Write(const Napi::CallbackInfo& info);
+  Napi::Value Increment(const Napi::CallbackInfo& info);
   Napi::Value Clear(const Napi::CallbackInfo& info);
   Napi::Value Estimate(const Napi::CallbackInfo& info);
   Napi::Value Compact(const Napi::CallbackInfo& info);

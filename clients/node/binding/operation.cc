@@ -4,9 +4,10 @@
 #include <algorithm>
 #include <string_view>
 #include <utility>
+#include <vector>
 
-#include "base/clock.h"
-#include "db/async/transaction_source.h"
+#include "base/check.h"
+#include "db/async/source.h"
 #include "db/database_handle.h"
 #include "db/remote/remote_database.h"
 #include "db/remote/spans.h"
@@ -31,8 +32,7 @@ auto ApplyTo(Target& target, const Operation& operation, const Options&... optio
   }
 }
 
-void AddToBatch(const Operation& operation, std::chrono::system_clock::time_point now,
-                WriteBatch& batch) {
+void AddToBatch(const Operation& operation, WriteBatch& batch) {
   if (!operation.expire_after || operation.kind == Operation::Kind::kDelete) {
     ApplyTo(batch, operation);
   } else if (operation.kind == Operation::Kind::kAdd) {
@@ -40,21 +40,8 @@ void AddToBatch(const Operation& operation, std::chrono::system_clock::time_poin
   } else if (operation.kind == Operation::Kind::kAppend) {
     batch.AppendWithExpiry(operation.key, ValueIn(operation), *operation.expire_after);
   } else {
-    batch.Put(operation.key, ValueIn(operation), now + *operation.expire_after);
+    batch.PutWithExpiry(operation.key, ValueIn(operation), *operation.expire_after);
   }
-}
-
-// A batch's put takes a time, which would come from this machine's clock instead of the leader's.
-// A transaction that reads nothing also takes one round trip.
-Task<void> WriteWithLifetimes(const Database& cluster,
-                              std::span<const Operation* const> operations) {
-  const auto transaction = std::make_shared<async::TransactionSource>(cluster);
-  static_cast<void>(transaction->Write([operations](Transaction& own) {
-    for (const Operation* operation : operations) {
-      ApplyOperation(*operation, own);
-    }
-  }));
-  return transaction->Commit({});
 }
 
 // Unlike a batch, it leaves the key's size to the cluster, whose error names the limit.
@@ -67,10 +54,43 @@ Task<void> WriteOneKey(const Operation& operation, WriteOptions options) {
                                  options);
 }
 
+bool IsIncrement(const Operation* operation) { return operation->sum != nullptr; }
+
+// `batch` has the operations. A directory returns the sums of all adds, and a cluster only those
+// that it is asked for, because they need read access.
+Task<void> WriteWithSums(std::span<const Operation* const> operations, WriteBatch batch,
+                         WriteOptions options) {
+  const auto& database = internal::DatabaseHandle::Of(*operations.front()->keyspace);
+  std::vector<std::int64_t> sums;
+  if (database.remote() == nullptr) {
+    FIRN_CO_TRY_ASSIGN(sums, database.WriteForSums(batch, options));
+  } else {
+    FIRN_CO_TRY_ASSIGN(std::vector<remote::Mutation> mutations, database.MutationsOf(batch));
+    FIRN_CHECK(mutations.size() == operations.size());
+    for (std::size_t i = 0; i < mutations.size(); ++i) {
+      mutations[i].returns_sum = IsIncrement(operations[i]);
+    }
+    FIRN_CO_TRY_ASSIGN(sums,
+                       co_await database.remote()->WriteForSums(std::move(mutations), options));
+  }
+  std::size_t next = 0;
+  for (const Operation* operation : operations) {
+    if (IsIncrement(operation)) {
+      *operation->sum = sums.at(next++);
+    } else if (operation->kind == Operation::Kind::kAdd && database.remote() == nullptr) {
+      ++next;
+    }
+  }
+  co_return {};
+}
+
 }  // namespace
 
 void ApplyOperation(const Operation& operation, Transaction& transaction) {
-  transaction.For(*operation.keyspace).SetWriteOptions({.expire_after = operation.expire_after});
+  // The strongest durability wins, so kProcess leaves the choice to the commit.
+  transaction.For(*operation.keyspace)
+      .SetWriteOptions(
+          {.durability = Durability::kProcess, .expire_after = operation.expire_after});
   ApplyTo(transaction, operation);
 }
 
@@ -79,29 +99,26 @@ Task<void> WriteOperations(std::span<const Operation* const> operations, WriteOp
     return ReadyTask<void>({});
   }
   Database& writer = *operations.front()->keyspace;
-  if (operations.size() == 1 && !writer.is_remote()) {
+  if (operations.size() == 1 && !writer.is_remote() && !IsIncrement(operations.front())) {
     options.expire_after = operations.front()->expire_after;
     return ReadyTask(ApplyTo(writer, *operations.front(), options));
   }
   if (const Operation& first = *operations.front();
-      operations.size() == 1 && !first.expire_after &&
+      operations.size() == 1 &&
       (first.kind == Operation::Kind::kPut || first.kind == Operation::Kind::kDelete)) {
+    options.expire_after = first.expire_after;
     return WriteOneKey(first, options);
-  }
-  const auto expires = [](const Operation* operation) {
-    return operation->expire_after.has_value();
-  };
-  if (writer.is_remote() && std::ranges::any_of(operations, expires)) {
-    return WriteWithLifetimes(writer, operations);
   }
   WriteBatch batch;
   const Database* current = &writer;
-  const std::chrono::system_clock::time_point now(MonotonicClock().UnixNow());
   for (const Operation* operation : operations) {
     if (std::exchange(current, operation->keyspace.get()) != operation->keyspace.get()) {
       batch.For(*current);
     }
-    AddToBatch(*operation, now, batch);
+    AddToBatch(*operation, batch);
+  }
+  if (std::ranges::any_of(operations, IsIncrement)) {
+    return WriteWithSums(operations, std::move(batch), options);
   }
   return writer.is_remote() ? async::Write(operations.front()->keyspace, std::move(batch), options)
                             : ReadyTask(writer.Write(batch, options));

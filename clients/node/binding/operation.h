@@ -24,12 +24,12 @@ struct Operation {
   std::optional<std::string> value{};  // For kDeleteRange, the upper bound.
   std::int64_t delta = 0;
   std::optional<std::chrono::milliseconds> expire_after{};  // Counts from the write.
+  std::shared_ptr<std::int64_t> sum{};  // Makes a kAdd an increment, and gets its result.
 };
 
 void ApplyOperation(const Operation& operation, Transaction& transaction);
 
-// Writes all operations or none. In a directory, this call blocks, and the task only has the
-// result.
+// Writes all operations or none. In a directory, this call or its task blocks.
 Task<void> WriteOperations(std::span<const Operation* const> operations, WriteOptions options);
 
 }  // namespace firn::node

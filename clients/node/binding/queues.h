@@ -33,7 +33,12 @@ struct Queues {
   }
   Napi::Value AddWriteTo(WorkQueue& queue, Napi::Env env, Work work, WorkQueue* after,
                          WorkQueue* also_after = nullptr) const {
+    work.starts_next_turn |= work.write && Syncs(work.write->durability);
     return queue.Add(env, std::move(work), {gets.get(), opens.get(), after, also_after});
+  }
+  // Whether a write waits for a sync of a directory's log.
+  bool Syncs(std::optional<Durability> durability) const {
+    return !is_remote && (durability ? durability == Durability::kDisk : syncs_by_default);
   }
   // The queue is fast in a directory.
   std::shared_ptr<WorkQueue> NewQueue(std::size_t calls_max, JobKind local_threads) const {
@@ -56,7 +61,7 @@ struct Queues {
   }
 
   bool is_remote = false;
-  bool syncs_each_write = false;
+  bool syncs_by_default = false;
   std::shared_ptr<MirrorWarnings> mirror_warnings{};  // Null without a mirror.
   // The package has promised that concurrent gets share a call, whatever the server's release.
   std::shared_ptr<async::Source> latest = async::LatestState(async::Gets::kMerged);

@@ -212,17 +212,17 @@ Napi::Value HeldTransaction::AddEndWithoutWrites(Work end) {
 
 // A transaction that has read nothing cannot conflict, so it is combined with other writes. Other
 // commits of a directory block, so that neighbours in the write queue can share a thread.
-Work HeldTransaction::NewCommit(bool sync) {
+Work HeldTransaction::NewCommit(std::optional<Durability> durability) {
   CheckActive();
   if (has_writes_ && !has_reads_) {
     source_ = nullptr;
     attempts_ = nullptr;
-    return WriteWork(std::exchange(unapplied_, {}), sync);
+    return WriteWork(std::exchange(unapplied_, {}), durability);
   }
   Flush();
-  const WriteOptions options = WriteOptionsOf(sync);
+  const WriteOptions options{.durability = durability};
   if (queues_->is_remote || !has_writes_) {
-    return {.task = End({}, options), .may_end_at_once = true};
+    return {.task = End({}, options), .starts_next_turn = true};
   }
   const auto ended = std::make_shared<std::optional<Transaction>>();
   queue_->Post(Env(), {.task = std::exchange(source_, {})->End<void>([ended](Transaction& own) {
@@ -237,9 +237,9 @@ Work HeldTransaction::NewCommit(bool sync) {
 // The commits of `transact` that follow reads have no order among each other, because reads end in
 // any order. They run side by side where that shares syncs or round trips.
 Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync, passes the queue
-  const bool sync = info[0].ToBoolean();
+  const std::optional<Durability> durability = DurabilityOf(info[0]);
   const bool is_unordered = has_reads_ && attempts_ != nullptr;
-  Work commit = NewCommit(sync);
+  Work commit = NewCommit(durability);
   WorkQueue* const reads = queues_->is_remote ? PendingReads() : queue_.get();
   if (!has_writes_) {
     return AddEndWithoutWrites(std::move(commit));
@@ -252,7 +252,7 @@ Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync, 
     committed =
         queues_->AddWriteTo(*queue_, Env(), std::move(commit), reads, queues_->writes.get());
   } else {
-    commit.is_concurrent = is_unordered && (sync || queues_->syncs_each_write);
+    commit.is_concurrent = is_unordered && queues_->Syncs(durability);
     committed = queues_->AddWrite(Env(), std::move(commit), reads);
   }
   if (has_scans_ && !queues_->is_remote) {
@@ -270,7 +270,7 @@ Napi::Value HeldTransaction::Discard(const Napi::CallbackInfo& /*info*/) {
     return queue_->Add(Env(), {.task = ReadyTask<void>({})});
   }
   unapplied_.clear();
-  return AddEndWithoutWrites({.task = End(BodyFailure(), {}), .may_end_at_once = true});
+  return AddEndWithoutWrites({.task = End(BodyFailure(), {}), .starts_next_turn = true});
 }
 
 // Call it once the commit or the discard has settled. Returns undefined unless the body must run

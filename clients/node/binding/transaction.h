@@ -47,7 +47,7 @@ class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
   WorkQueue* PendingReads() const;
   Task<void> End(Result<void> body, const WriteOptions& options);
   Napi::Value AddEndWithoutWrites(Work end);
-  Work NewCommit(bool sync);
+  Work NewCommit(std::optional<Durability> durability);
 
   Napi::Value AwaitStart(const Napi::CallbackInfo& info);
   Napi::Value GetMany(const Napi::CallbackInfo& info);

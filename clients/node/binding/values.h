@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -106,6 +107,12 @@ inline std::optional<std::chrono::milliseconds> DurationOf(const Napi::Value& va
                           : std::nullopt;
 }
 
+// Like DurationOf, and Infinity is kNeverExpires.
+inline std::optional<std::chrono::milliseconds> LifetimeOf(const Napi::Value& value) {
+  return value.IsNumber() && std::isinf(value.ToNumber().DoubleValue()) ? kNeverExpires
+                                                                        : DurationOf(value);
+}
+
 // Returns a Date, or undefined for a value that does not expire.
 inline Napi::Value DateOf(Napi::Env env,
                           std::optional<std::chrono::system_clock::time_point> time) {
@@ -120,8 +127,12 @@ inline Napi::Value NumberOf(Napi::Env env, std::uint64_t count) {
   return Napi::Number::New(env, static_cast<double>(count));
 }
 
-inline WriteOptions WriteOptionsOf(bool sync) {
-  return {.durability = sync ? std::optional(Durability::kDisk) : std::nullopt};
+// Converts the option `sync`. Without it, the database's durability applies.
+inline std::optional<Durability> DurabilityOf(const Napi::Value& sync) {
+  if (sync.IsUndefined() || sync.IsNull()) {
+    return std::nullopt;
+  }
+  return sync.ToBoolean() ? Durability::kDisk : Durability::kProcess;
 }
 
 // Uses abstract-level's error codes where they exist.

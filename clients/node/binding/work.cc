@@ -17,6 +17,12 @@ bool ShouldSplit(ErrorCode code) {
          code == ErrorCode::kNoSpace;  // Deletes may still succeed.
 }
 
+// The database's durability is at least kProcess.
+std::optional<Durability> StricterOf(std::optional<Durability> one,
+                                     std::optional<Durability> other) {
+  return one == Durability::kDisk || other == Durability::kProcess ? one : other;
+}
+
 void RunInOrder(std::span<Work* const> works) {
   while (!works.empty()) {
     const std::span<Work* const> first = works.first(CountCombined(works));
@@ -56,14 +62,13 @@ Task<void> WriteCombined(std::vector<Work*> writes) {
     const std::span<Work*> part = stack.back();
     stack.pop_back();
     std::vector<const Operation*> operations;
-    bool sync = false;
+    WriteOptions options{.durability = Durability::kProcess};
     for (const Work* work : part) {
-      sync = sync || work->write->sync;
+      options.durability = StricterOf(options.durability, work->write->durability);
       for (const Operation& operation : work->write->operations) {
         operations.push_back(&operation);
       }
     }
-    const WriteOptions options = WriteOptionsOf(sync);
     const Result<void> status = co_await WriteOperations(operations, options);
     if (!status && part.size() > 1 && ShouldSplit(status.error().code)) {
       stack.push_back(part.subspan(part.size() / 2));

@@ -24,7 +24,7 @@ namespace firn::node {
 
 struct WriteRequest {
   std::vector<Operation> operations{};
-  bool sync = false;
+  std::optional<Durability> durability{};
 };
 
 // At most one of `task`, `run` and `write` is set.
@@ -42,9 +42,10 @@ struct Work {
   bool is_slow = false;
   // Whether it may run beside its neighbours that say so too, even in a serial queue.
   bool is_concurrent = false;
-  // Whether `task` may end without waiting. It then starts in the next turn of the event loop, or a
-  // program that repeats it would never let a timer run.
-  bool may_end_at_once = false;
+  // Whether it starts only once the running JavaScript has made all its calls, even in a fast
+  // queue. A synced write does, so that those calls share its sync. So does a `task` that may end
+  // without waiting, or a program that repeats it would never let a timer run.
+  bool starts_next_turn = false;
   Result<void> status{};
 };
 
@@ -77,8 +78,8 @@ Work WorkWithValue(Run run, Convert convert) {
                             Napi::Env env) { return convert(env, (*slot)->value()); }};
 }
 
-inline Work WriteWork(std::vector<Operation> operations, bool sync) {
-  return {.write = WriteRequest{std::move(operations), sync}};
+inline Work WriteWork(std::vector<Operation> operations, std::optional<Durability> durability) {
+  return {.write = WriteRequest{std::move(operations), durability}};
 }
 
 // How many of the first ones are combined. It is 1 unless they are writes.

@@ -70,7 +70,7 @@ void WorkQueue::Schedule() {
   if (!is_scheduled_ && CanStart()) {
     is_scheduled_ = true;
     const bool starts_now =
-        policy_.is_fast && calls_ == 0 && !waiting_.front().work.may_end_at_once;
+        policy_.is_fast && calls_ == 0 && !waiting_.front().work.starts_next_turn;
     starts_now ? dispatcher_->StartNow(*this) : dispatcher_->StartSoon(shared_from_this());
   }
 }

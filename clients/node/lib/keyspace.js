@@ -13,6 +13,7 @@ const {
 const { FirnIterator } = require('./iterator')
 const { keyspaceTag, rangeOfKey, rangeOfBounds } = require('./key-set')
 const { firnLevel } = require('./level')
+const { kOnSum } = require('./merges')
 const { PLACES } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
 const { recordOriginals } = require('./overrides')
@@ -126,11 +127,13 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   }
 
   #write (operations, options) {
+    const onSum = operations[0]?.[kOnSum]
     const { keyspaces, lifetimes, sync } = prepareOperations(operations, this[kDatabase])
     const transaction = options[TRANSACTION]
     const getRanges = () => rangesOfWrites(this, operations, transaction)
     if (!transaction) {
       this[kDatabase][kWriteGate].admit(getRanges)
+      if (onSum) return this[kNative].increment(operations, keyspaces, lifetimes, options.sync).then(onSum)
       return this[kNative].write(operations, keyspaces, lifetimes, sync || options.sync)
     }
     transaction.native.write(operations, keyspaces, lifetimes, this[kNative])

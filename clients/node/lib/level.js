@@ -8,7 +8,7 @@ const { FirnChainedBatch, ownOperations } = require('./batch')
 const { changesSince } = require('./changes')
 const { copyBytes, copyShallow, copyProperties, copyBounds, copyEntry, copyOperations } = require('./copies')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
-const { isMerge, markMerge } = require('./merges')
+const { kOnSum, isMerge, markMerge } = require('./merges')
 const { checkLimit } = require('./option-checker')
 const { PLACES, SETTINGS } = require('./option-names')
 const { recordOriginals } = require('./overrides')
@@ -121,6 +121,12 @@ const firnLevel = Base => class extends Base {
 
   add (key, delta, options) {
     return this.#merge({ type: 'add', key, value: delta }, options)
+  }
+
+  async increment (key, delta = 1, options) {
+    let sum
+    await this.#merge({ type: 'add', key, value: delta, [kOnSum]: (value) => { sum = value } }, options)
+    return typeof delta === 'number' && Number.isSafeInteger(Number(sum)) ? Number(sum) : sum
   }
 
   append (key, bytes, options) {

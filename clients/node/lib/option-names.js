@@ -30,7 +30,7 @@ const PLACES = {
   sublevel: place('a sublevel', [...ABSTRACT_OPEN, ...CLASSIC_OPEN, 'separator', 'manifest']),
   read: place('a read', OPERATION),
   put: place('put()', [...OPERATION, 'expireAfter']),
-  merge: place('add() or append()', [...OPERATION, 'expireAfter']),
+  merge: place('add(), increment() or append()', [...OPERATION, 'expireAfter']),
   del: place('del()', OPERATION),
   batch: place('a batch', BATCH),
   chainedWrite: place("a chained batch's write()", OPERATION),

@@ -40,8 +40,8 @@ function toKeyspaceName (name) {
 // Refuses 0, which means "never" in some stores and "now" in others.
 function toExpireAfter (value) {
   if (value == null) return undefined
-  if (typeof value !== 'number' || !(value > 0 && value <= EXPIRE_AFTER_MAX)) {
-    throw invalidArgument("The option 'expireAfter' must be a positive number of milliseconds, up to 100 years")
+  if (typeof value !== 'number' || !(value > 0 && (value <= EXPIRE_AFTER_MAX || value === Infinity))) {
+    throw invalidArgument("The option 'expireAfter' must be a positive number of milliseconds, up to 100 years, or Infinity")
   }
   return Math.ceil(value)
 }
@@ -121,7 +121,7 @@ function toKeyspaceOptions ({ createIfMissing, errorIfExists, compression, expir
     createIfMissing,
     errorIfExists,
     compression: typeof compression === 'boolean' ? (compression ? 'dense' : 'none') : compression ?? undefined,
-    expireAfter: expireAfter === 0 ? 0 : toExpireAfter(expireAfter)
+    expireAfter: expireAfter === 0 || expireAfter === Infinity ? 0 : toExpireAfter(expireAfter)
   }
 }
 

@@ -100,7 +100,7 @@ class TransactionState {
       if (this.#failure) throw this.#failure
       const passesQueue = gate === undefined || turn?.hasPassedQueue
       if (!passesQueue) gate.admit(() => this.writtenRanges)
-      const committed = this.native.commit(sync || this.#sync, passesQueue)
+      const committed = this.native.commit(this.#sync || sync, passesQueue)
       this.#end(committed)
       await committed
       for (const emit of this.#events.splice(0)) emit()

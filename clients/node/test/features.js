@@ -52,6 +52,48 @@ function testFeatures (open) {
     for (const delta of [1.5, '1', 2 ** 53, 2n ** 63n]) t.is(await codeOf(db.add('n', delta)), 'FIRN_INVALID_ARGUMENT')
   })
 
+  test('increment returns each sum in the order of the calls, on every level', async function (t) {
+    const db = await open(t)
+    for (const level of [await db.keyspace('a', { valueEncoding: 'json' }), db.sublevel('a'), db]) {
+      const events = []
+      level.on('write', operations => events.push(...operations))
+      const sums = [level.increment('n'), level.increment('n', -3), level.add('n', 10), level.increment('m', 1n, HOUR), level.increment('n')]
+      t.same(await Promise.all(sums), [1, -2, undefined, 1n, 9])
+      t.same(events.map(({ type, value }) => type + value).sort(), ['add-3', 'add1', 'add1', 'add1', 'add10'])
+      t.same(events.flatMap(Object.getOwnPropertySymbols), [])
+      t.ok((await level.iterator({ gte: 'm', expiry: true }).next())[2] > new Date())
+      t.is(await level.increment('n', Number.MAX_SAFE_INTEGER), 2n ** 53n + 8n)
+      t.is(await level.increment('n', -9), Number.MAX_SAFE_INTEGER)
+    }
+    for (const delta of [1.5, '1', null, HOUR, 2 ** 53]) t.match((await failure(db.increment('n', delta))).message, /^increment\(\) takes/)
+  })
+
+  test('a refused add fails alone among concurrent writes, and changes nothing', async function (t) {
+    const db = await open(t)
+    const stored = { full: String(2n ** 63n - 1n), price: '9.90' }
+    await Promise.all(Object.entries(stored).map(([key, value]) => db.put(key, value)))
+    const refused = key => [() => db.add(key, 1), () => db.increment(key), () => db.batch().put('half', '').add(key, 1).write(),
+      () => db.transact(transaction => Promise.all([transaction.put('half', ''), transaction.add(key, 1)]))]
+    for (const bad of Object.keys(stored).flatMap(refused)) {
+      const writes = [db.put('n', ' +1\n'), db.add('n', 1), bad(), db.increment('n'), db.add('n', 1)]
+      t.same((await Promise.all(writes.map(codeOf))).join(), ',,FIRN_INVALID_ARGUMENT,,')
+      t.same(await contents(db), { ...stored, n: '4' })
+    }
+  })
+
+  test('Infinity makes a key permanent in a keyspace that has a lifetime', async function (t) {
+    const db = await open(t)
+    const sessions = await db.keyspace('sessions', HOUR)
+    const never = { expireAfter: Infinity }
+    for (const write of [() => sessions.put('a', '', never), () => sessions.add('b', 1, never), () => sessions.increment('c', 1, never),
+      () => sessions.append('d', '', never), () => sessions.batch().put('e', '', never).add('f', 1, never).put('mortal', '').write()]) await write()
+    await sessions.transact(transaction => transaction.put('g', '', never))
+    await sessions.transact(async transaction => transaction.put('h', await transaction.get('g'), never))
+    await (await db.keyspace('sessions', never)).put('i', '')
+    const entries = await sessions.iterator({ expiry: true }).all()
+    t.same(entries.map(([key, , expires]) => expires ? `(${key})` : key).join(''), 'abcdefghi(mortal)')
+  })
+
   test("changes continue from a snapshot's sequence, and mark the ends of batches", async function (t) {
     const db = await open(t, { changeRetention: HOUR.expireAfter })
     const users = await db.keyspace('users')

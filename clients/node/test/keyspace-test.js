@@ -128,7 +128,7 @@ test('only the puts that ask for it expire', async function (t) {
   await db.transact(transaction => transaction.put('e', '1', brief))
   for (const key of 'abcde') await expiry(db, key)
   t.same(await db.keys().all(), ['chained', 'kept', 'own', 'plain'])
-  for (const expireAfter of [0, -1, NaN, Infinity, '5', new Date()]) {
+  for (const expireAfter of [0, -1, NaN, -Infinity, 1e300, '5', new Date()]) {
     t.match((await failure(db.put('a', '1', { expireAfter }))).message, /'expireAfter' must be/)
   }
 })

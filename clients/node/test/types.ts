@@ -97,6 +97,8 @@ export async function features () {
   await db.batch().add(['a'], 1).append(['b'], 'x', { expireAfter: 1 }).write()
   await db.transact(transaction => transaction.add(['a'], 1))
   await db.bulkLoad(db.iterator({ ...firn.tupleRange(['a'], firn.tupleEncoding.integers), expiry: true }))
+  const sums: [bigint, number | bigint] = [await db.increment(['a'], 1n), await db.sublevel('a').increment('n')]
+  await db.put(['a'], sums.join(), { expireAfter: Infinity })
   await db.bulkLoad([[['a'], 'b']])
   for await (const [, , expires] of db.sublevel('a').iterator({ expiry: true })) expires?.getTime()
   for await (const change of db.changesSince(await db.snapshot().sequence())) {
