@@ -4,6 +4,7 @@ mixed releases. tests/smoke has what every kind of store shares."""
 import concurrent.futures
 import contextlib
 import json
+import pathlib
 import re
 import subprocess
 
@@ -12,6 +13,7 @@ import pytest
 
 import releases
 from archiving import Member, cluster_of, moment
+from faulty_machine import FaultyMachine, build_library
 from firn.v1 import database_pb2, database_pb2_grpc
 from program import PROGRAM, clean_environment, run, try_run
 from waiting import SECONDS_MAX, until
@@ -186,6 +188,21 @@ def test_a_dump_keeps_permanent_keys_and_its_expired_rows_delete_nothing(node, t
         run(*load, "--keyspace", "sessions", "--key", "key", "--value", "value",
             given=rows.split("\n", 1)[1])
         assert run("dump", *target, "--keyspace", "sessions").stdout.count("expires_at_ms") == 2
+
+
+def test_a_load_and_an_undo_judge_expiry_by_the_clock_of_the_cluster(node: Member, tmp_path: pathlib.Path) -> None:
+    machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+    target = ("--endpoints", node.addresses["client"])
+    token = lines_of({"key": "token", "value": "1", "expires_at_ms": LATER})
+    machine.shift_clock(LATER // 1000)
+    run("load", "-", "--strict", *target, given=token, **machine.environment)
+    revision = node.firn("put", "mark", "1").stdout.split()[1]
+    node.firn("del", "token")
+    run("undo", "--prefix", "token", "--revision", revision, *target, **machine.environment)
+    machine.shift_clock(-LATER // 1000 - 10**9)
+    old = lines_of({"key": "token", "value": "old", "expires_at_ms": 1_700_000_000_000})
+    assert "1 expired row" in run("load", "-", *target, given=old, **machine.environment).stdout
+    assert node.firn("dump", "--prefix", "token").stdout == token
 
 
 def test_a_load_resumes_in_its_keyspace(node):

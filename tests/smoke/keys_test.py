@@ -5,6 +5,7 @@ import contextlib
 import datetime
 import json
 import os
+import pathlib
 import re
 import select
 import socket
@@ -116,6 +117,53 @@ def test_a_key_with_a_time_to_live_expires(store):
     for wrong in ("0", "", "1.5s", "-1", "soon", "101y", "36501d", "1h1"):
         assert "--ttl" in store.run("put", "wrong", "1", f"--ttl={wrong}", exit_code=2).stderr
     until(lambda: store("scan", "--keys-only") == "long\n", "the expiry", interval=0.2)
+
+
+def test_an_increment_prints_the_sum_and_destroys_no_value(store: Store) -> None:
+    if "etcd" in store.kind:
+        assert "cannot add" in store.run("increment", "n", exit_code=2).stderr
+        return
+    assert [store("increment", "n", *number) for number in ([], ["-3"], ["+7"])] == ["1\n", "-2\n", "5\n"]
+    assert store("increment", "n", str(2**63 - 6), "--json") == f'{{"sum":{2**63 - 1},"revision":N}}\n'
+    assert store("shell", lines="increment m --ttl 1h\nincrement m -5\nincrement m 2 --ttl never\n") == "1\n-4\n-2\n"
+    assert "expires" in store("get", "m", "--json")
+    store("put", "price", "9.90")
+    for key in ("n", "price"):
+        assert key in store.run("increment", key, exit_code=2).stderr
+    for wrong in ("", "1.5", "+-1", "1e3", str(2**63)):
+        assert "64-bit integer" in store.run("increment", "m", wrong, exit_code=2).stderr
+    store("shell", lines="increment m --ttl\nincrement m 1 2\nincrement m 1 2 3\n", exit_code=1)
+    assert store("scan") == f"m\t-2\nn\t{2**63 - 1}\nprice\t9.90\n"
+
+
+def test_ttl_never_overrides_the_lifetime_of_a_keyspace(store: Store) -> None:
+    has_keyspace = "--keyspace" in store.flags
+    if has_keyspace:
+        store("load", "-", "--lifetime", "replace", lines='{"expire_after_ms":3600000}\n')
+    store("put", "put", "1", "--ttl", "never")
+    store("cas", "cas", "--if-absent", "1", "--ttl", "never")
+    store("batch", "--ttl", "never", lines="put batch1 1\nput batch2 1\n")
+    store("shell", lines="put shell 1 --ttl never\n")
+    store("batch", "--ttl", "1h", lines="put timed 1\ndel gone\n")
+    store("put", "usual", "1")
+    if "etcd" not in store.kind:
+        store("increment", "sum", "--ttl", "never")
+    expiring = [key for key in store("scan", "--keys-only").split()
+                if re.search("expires|lease", store("get", key, "--json"))]
+    assert expiring == ["timed", *["usual"] * has_keyspace]
+    if has_keyspace:
+        store("load", "-", "--lifetime", "replace", lines='{"compression":"lz4"}\n')
+
+
+def test_a_script_of_the_shell_syncs_its_silent_writes_once(tmp_path: pathlib.Path) -> None:
+    store = Store("--data", tmp_path / "db", "--create")
+    puts = "".join(f"put {i} v\n" for i in range(200))
+
+    def syncs(script: str) -> int:
+        before, after = re.findall(r"wal_syncs: (\d+)", store("shell", lines=f"stats\n{script}stats\n"))
+        return int(after) - int(before)
+    assert 1 <= syncs(puts) < 100  # The background may sync too.
+    assert syncs(f"json on\n{puts}json off\n") >= 200
 
 
 def test_a_failed_comparison_leaves_no_lease():

@@ -6,8 +6,8 @@ firn_part(commands
     certificate_files.cc cluster_dump.cc
     cluster_load.cc commands.cc compact.cc config_show.cc count.cc del.cc demo.cc demo_load.cc
     demo_script.cc du.cc dump.cc etcd.cc etcd_export.cc etcd_import.cc etcd_serve.cc etcd_token.cc
-    flush.cc get.cc help.cc import.cc import_leveldb.cc import_rocksdb.cc inspect.cc levels.cc
-    load_flags.cc load_input.cc load_numbers.cc
+    flush.cc get.cc help.cc import.cc import_leveldb.cc import_rocksdb.cc increment.cc inspect.cc
+    levels.cc load_flags.cc load_input.cc load_numbers.cc
     load.cc members.cc node.cc open.cc promote.cc put.cc recover.cc remove_member.cc repair.cc
     restore.cc restore_archive.cc restore_backup.cc restore_etcd_snapshot.cc role.cc scan.cc
     serve.cc setting_flags.cc stats.cc status.cc top.cc transfer.cc undo.cc user.cc verify.cc

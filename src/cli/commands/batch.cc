@@ -11,6 +11,7 @@
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
 #include "cli/store/batch_lines.h"
+#include "cli/store/key_actions.h"
 #include "cli/store/store_command.h"
 
 namespace firn::cli {
@@ -49,12 +50,17 @@ std::vector<StoreEntry> FirstBatch(std::span<const BatchLine> operations,
 // because a server's limits are settings.
 Outcome SendBatches(const ClientContext& context, Store& store,
                     std::span<const BatchLine> operations, std::optional<std::size_t> at_once,
-                    BatchProgress& done) {
+                    Ttl ttl, BatchProgress& done) {
+  FIRN_TRY_ASSIGN(const StoreEntry timed, WithTtl(store, {}, ttl));
   const BatchLimits usual = store.batch_limits();
   const BatchLimits limits = at_once ? BatchLimits{.entries = *at_once, .bytes = usual.bytes}
                                      : BatchLimits{.entries = SIZE_MAX, .bytes = SIZE_MAX};
   while (done.operations < operations.size()) {
-    const std::vector<StoreEntry> batch = FirstBatch(operations.subspan(done.operations), limits);
+    std::vector<StoreEntry> batch = FirstBatch(operations.subspan(done.operations), limits);
+    for (StoreEntry& entry : batch) {
+      entry.lease = timed.lease;
+      entry.ttl = timed.ttl;
+    }
     const Reply<WriteOutcome> written = store.Write(batch);
     if (!written) {
       client::Failure failure = written.error();
@@ -90,7 +96,7 @@ The output of 'firn scan' (KEY, tab, VALUE) has no expiry times, so it is valid 
 
 The command checks every line before it writes, and applies all lines or none. Input that exceeds
 the limits of an atomic write is refused, unless --at-once splits it into several batches. If one of
-those fails, the error names the last line that was applied.
+those fails, the error names the last line that was applied. --ttl applies to every put.
 )";
 
 }  // namespace
@@ -107,7 +113,9 @@ void AddBatchCommand(const ClientRoot& root) {
   const auto& file = command.Option("--file", "Read this file instead of standard input");
   const auto& size = UnsignedOption(command, "--at-once",
                                     "Split the input into atomic batches of this many operations");
-  command.Run([&, command](const ClientContext& context) -> Outcome {
+  const TtlFlag ttl_flag(command);
+  command.Run([&, command, ttl_flag](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const Ttl ttl, ttl_flag.Read());
     if (command.Has("--at-once") && size == 0) {
       return Error{ErrorCode::kInvalidArgument, "--at-once must be positive"};
     }
@@ -128,7 +136,7 @@ void AddBatchCommand(const ClientRoot& root) {
     }
     BatchProgress done;
     const int exit_code = context.Report(command.WithStore(context, [&](Store& store) {
-      return SendBatches(context, store, input.operations, at_once, done);
+      return SendBatches(context, store, input.operations, at_once, ttl, done);
     }));
     if (exit_code == kOk || done.batches == 0) {
       return exit_code;

@@ -52,7 +52,8 @@ StoreEntry ClusterLoad::EntryOf(const Row& row, std::int64_t lease) const {
           .value = row.value,
           .expires = ExpiryAt(static_cast<std::uint64_t>(row.expires_at_ms)),
           .lease = lease,
-          .ignores_lifetime = staged_.ignores_lifetimes() && !KeyspaceOf(row).name.empty(),
+          .ttl = staged_.ignores_lifetimes() && !KeyspaceOf(row).name.empty() ? Ttl(kNeverExpires)
+                                                                              : Ttl(),
           .keyspace = row.keyspace == 0 ? std::string_view() : KeyspaceOf(row).name};
 }
 
@@ -258,7 +259,7 @@ Reply<std::vector<PutOutcome>> ClusterLoad::PutMissingKeys() {
   std::vector<GuardedPut> puts;
   puts.reserve(batch_.size());
   for (const Row& row : batch_) {
-    puts.push_back({.key = row.key, .value = row.value, .ignores_lifetime = false});
+    puts.push_back({.key = row.key, .value = row.value, .ttl = {}});
   }
   FIRN_TRY_ASSIGN(std::vector<PutOutcome> outcomes, store_.PutEach(puts));
   if (std::ranges::count(outcomes, PutOutcome::kTooLarge) > 0) {

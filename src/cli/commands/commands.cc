@@ -14,6 +14,7 @@ void AddClientCommands(const ClientRoot& root) {
   AddPutCommand(root);
   AddDelCommand(root);
   AddCasCommand(root);
+  AddIncrementCommand(root);
   AddScanCommand(root);
   AddCountCommand(root);
   AddBatchCommand(root);

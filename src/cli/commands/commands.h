@@ -56,6 +56,7 @@ void AddAuthCommand(const ClientRoot& root);
 void AddBackupCommand(const ClientRoot& root);
 void AddBatchCommand(const ClientRoot& root);
 void AddCasCommand(const ClientRoot& root);
+void AddIncrementCommand(const ClientRoot& root);
 void AddCompactCommand(const ClientRoot& root);
 void AddCountCommand(const ClientRoot& root);
 void AddDelCommand(const ClientRoot& root);

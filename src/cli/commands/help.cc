@@ -14,7 +14,7 @@ namespace {
 
 // Every command of the program belongs in one row.
 constexpr CommandGroup kCommandGroups[] = {
-    {"Read and write keys", "get put del scan count cas batch watch keyspace shell open"},
+    {"Read and write keys", "get put del scan count cas increment batch watch keyspace shell open"},
     {"Move data in and out", "load dump import etcd"},
     {"Run a server", "serve config cert demo node"},
     {"Manage members", "status members transfer add-member promote remove-member"},

@@ -324,6 +324,10 @@ class LoadJob {
         !probe && probe.error().kind == client::FailureKind::kUnavailable) {
       return probe.error();
     }
+    if (staging.is_dump && !staging.drops_expiry) {
+      FIRN_TRY_ASSIGN(const std::chrono::milliseconds now, store->Now());
+      staging.now_ms = now.count();
+    }
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
     FIRN_TRY(Stage(staged, staging.temp_directory));

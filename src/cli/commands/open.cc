@@ -144,6 +144,7 @@ class LineEditor {
 Result<int> RunShell(ShellSession session) {
   FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open("-", stdin));
   LineEditor editor(std::move(lines));
+  session.is_script = !editor.is_typed();
   int exit_code = kOk;
   for (bool is_first = true; !session.has_ended && std::ferror(stdout) == 0; is_first = false) {
     FIRN_TRY_ASSIGN(const std::optional<std::string> line, editor.Next(session.Prompt()));

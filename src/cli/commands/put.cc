@@ -43,8 +43,9 @@ Standard input and --file are stored byte for byte, with any final newline. Empt
 because a failed command leaves it. To store an empty value, pass '' as VALUE. --escaped, --hex
 and --base64 apply to arguments only, so input that is valid in that notation needs --raw.
 
---ttl takes a duration of whole seconds. With --ttl, a key in etcd's API gets a lease of its own,
-which the server may extend to its minimum lifetime.
+--ttl takes a duration of whole seconds. With --ttl never, the key is permanent even in a keyspace
+that has a lifetime. With a duration, a key in etcd's API gets a lease of its own, which the server
+may extend to its minimum lifetime.
 )";
 
 void AddPutCommand(const ClientRoot& root) {

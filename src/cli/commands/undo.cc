@@ -301,7 +301,11 @@ Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store,
                   WithProgress("reading the archive", [&] { return OpenPastStore(moment); }));
   // Hides the keys that have expired since. To write one would delete the key's present value.
-  const StoreView view(store, std::chrono::floor<UnixTime>(MonotonicClock().UnixNow()));
+  UnixTime now = MonotonicClock().UnixNow();
+  if (request.api != "etcd" && request.etcd_url.empty()) {
+    FIRN_TRY_ASSIGN(now, NewFirnStore(*context.client, context.options)->Now());
+  }
+  const StoreView view(store, now);
   view.CatchUpWithClock();
   if (request.api != "etcd") {
     FIRN_TRY_ASSIGN(request.options.keyspace, FindPastKeyspace(context, request, view));
@@ -371,7 +375,7 @@ void AddUndoCommand(const ClientRoot& root) {
       "Recreates the keys, of both APIs or a directory, that the prefix had then and that are\n"
       "missing now. All other writes since then stay. An interrupted undo can be repeated.\n\n"
       "A key comes back with its former expiry time, or without one if it was permanent, whatever\n"
-      "its keyspace's default lifetime. It is left out if that time has passed on this machine's\n"
+      "its keyspace's default lifetime. It is left out if that time has passed on the database's\n"
       "clock. A key whose lease is alive is attached to the lease again, and a counter comes back\n"
       "with its sum as its value. A key that is written while the undo runs is kept.\n\n"
       "A dropped keyspace is created with its former options. For an existing keyspace, an empty\n"

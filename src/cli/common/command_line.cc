@@ -23,15 +23,24 @@ namespace firn::cli {
 namespace {
 
 // Commands whose arguments are arbitrary text.
-constexpr std::array<std::string_view, 7> kKeyCommands = {"get",  "put",   "del",  "cas",
-                                                          "scan", "count", "watch"};
+constexpr std::array<std::string_view, 8> kKeyCommands = {"get",  "put",   "del",   "cas",
+                                                          "scan", "count", "watch", "increment"};
 
 // Names that other tools use for our commands.
-constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
-    {"delete", "del"},        {"remove", "del"}, {"rm", "del"},    {"unset", "del"},
-    {"set", "put"},           {"write", "put"},  {"read", "get"},  {"cat", "get"},
-    {"list", "scan"},         {"ls", "scan"},    {"keys", "scan"}, {"export", "dump"},
-    {"drop", "keyspace drop"}};
+constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {{"delete", "del"},
+                                                                       {"remove", "del"},
+                                                                       {"rm", "del"},
+                                                                       {"unset", "del"},
+                                                                       {"set", "put"},
+                                                                       {"write", "put"},
+                                                                       {"read", "get"},
+                                                                       {"cat", "get"},
+                                                                       {"list", "scan"},
+                                                                       {"ls", "scan"},
+                                                                       {"keys", "scan"},
+                                                                       {"export", "dump"},
+                                                                       {"drop", "keyspace drop"},
+                                                                       {"incr", "increment"}};
 
 Error UsageError(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 

@@ -40,6 +40,14 @@ std::optional<StoredValue> TakeValueAt(v1::ReadResponse& response, int query) {
                      ExpiryAt(entry.expires_at_ms())};
 }
 
+void SetLifetime(Ttl ttl, v1::Mutation& mutation) {
+  if (ttl == kNeverExpires) {
+    mutation.set_never_expires(true);
+  } else if (ttl) {
+    mutation.set_expire_after_ms(static_cast<std::uint64_t>(ttl->count()));
+  }
+}
+
 void AddMutation(const v1::KeyspaceId& keyspace, const StoreEntry& entry,
                  v1::CommitRequest& request) {
   v1::Mutation& mutation = *request.add_mutations();
@@ -50,12 +58,10 @@ void AddMutation(const v1::KeyspaceId& keyspace, const StoreEntry& entry,
   }
   mutation.mutable_put()->set_key(std::string(entry.key));
   mutation.mutable_put()->set_value(std::string(entry.value));
-  if (entry.ttl) {
-    mutation.set_expire_after_ms(static_cast<std::uint64_t>(entry.ttl->count()));
-  } else if (entry.expires) {
+  if (entry.expires) {
     mutation.set_expires_at_ms(static_cast<std::uint64_t>(UnixTimeOf(*entry.expires).count()));
-  } else if (entry.ignores_lifetime) {
-    mutation.set_never_expires(true);
+  } else {
+    SetLifetime(entry.ttl, mutation);
   }
 }
 
@@ -159,6 +165,23 @@ Reply<WriteOutcome> ClusterKeyspace::Write(std::span<const StoreEntry> entries,
   return Commit(request);
 }
 
+Reply<Incremented> ClusterKeyspace::Increment(std::string_view key, std::int64_t number,
+                                              Ttl ttl) const {
+  v1::CommitRequest request;
+  v1::Mutation& mutation = *request.add_mutations();
+  *mutation.mutable_keyspace() = id_;
+  mutation.mutable_add()->set_key(std::string(key));
+  mutation.mutable_add()->set_delta(number);
+  mutation.mutable_add()->set_return_sum(true);
+  SetLifetime(ttl, mutation);
+  FIRN_TRY_ASSIGN(const v1::CommitResponse response, client_.Call(request, options_));
+  if (response.sums().empty()) {
+    return client::Failure{client::FailureKind::kServer,
+                           "the increment was applied, but the response lacks its sum"};
+  }
+  return Incremented{.sum = response.sums(0), .revision = response.revision()};
+}
+
 // The condition may still hold after a conflict, because the other write may have the same value.
 Reply<WriteOutcome> ClusterKeyspace::WriteIf(const KeyCondition& condition,
                                              const StoreEntry& entry) const {
@@ -223,11 +246,7 @@ Reply<WriteOutcome> ClusterKeyspace::CommitGuarded(std::span<const GuardedPut> p
     v1::ReadSet::Check& check = *reads.add_checks();
     *check.mutable_span() = WireSpanOfKey(id_, put.key);
     check.set_count(put.revision == 0 ? 0 : 1);
-    AddMutation(id_,
-                {.key = put.key,
-                 .value = put.value,
-                 .expires = put.expires,
-                 .ignores_lifetime = put.ignores_lifetime},
+    AddMutation(id_, {.key = put.key, .value = put.value, .expires = put.expires, .ttl = put.ttl},
                 request);
   }
   return Commit(request);

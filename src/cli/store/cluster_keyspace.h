@@ -41,6 +41,7 @@ class ClusterKeyspace {
   // `others` must have the keyspaces that the entries name.
   Reply<WriteOutcome> Write(std::span<const StoreEntry> entries, const KeyspaceIds& others) const;
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) const;
+  Reply<Incremented> Increment(std::string_view key, std::int64_t number, Ttl ttl) const;
   // The keyspace need not exist.
   Reply<Done> CheckPut(const StoreEntry& entry) const;
   Reply<WriteOutcome> DeleteRange(const KeySpan& keys) const;

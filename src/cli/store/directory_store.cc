@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "cli/common/notation.h"
 #include "cli/store/stores.h"
-#include "db/default_lifetime.h"
 #include "db/keyspace_options.h"
 #include "firn/reader.h"
 
@@ -28,6 +27,8 @@ Reply<WriteBatch> WriteBatchOf(std::span<const StoreEntry> entries) {
       batch.Delete(entry.key);
     } else if (entry.expires) {
       batch.Put(entry.key, entry.value, *entry.expires);
+    } else if (entry.ttl) {
+      batch.PutWithExpiry(entry.key, entry.value, *entry.ttl);
     } else {
       batch.Put(entry.key, entry.value);
     }
@@ -80,8 +81,14 @@ class DirectoryStore final : public Store {
       return WriteOne(entries[0]);
     }
     FIRN_TRY_ASSIGN(const WriteBatch batch, WriteBatchOf(entries));
-    FIRN_TRY(AsReply(keyspace()->Write(batch)));
+    FIRN_TRY(AsReply(keyspace()->Write(batch, OptionsFor())));
     return WriteOutcome{.revision = LastSequence()};
+  }
+
+  Reply<Incremented> Increment(std::string_view key, std::int64_t number, Ttl ttl) override {
+    FIRN_TRY_ASSIGN(const std::int64_t sum,
+                    AsReply(keyspace()->Increment(key, number, OptionsFor(ttl))));
+    return Incremented{.sum = sum, .revision = LastSequence()};
   }
 
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
@@ -100,7 +107,7 @@ class DirectoryStore final : public Store {
              [&](const StoreEntry&) { return ++count <= kDeletedKeysCountedMax; }) &&
         count <= kDeletedKeysCountedMax;
     if (!is_counted || count > 0) {
-      FIRN_TRY(AsReply(keyspace()->DeleteRange(keys.start, UpperBound(keys))));
+      FIRN_TRY(AsReply(keyspace()->DeleteRange(keys.start, UpperBound(keys), OptionsFor())));
     }
     return WriteOutcome{.revision = LastSequence(),
                         .keys = is_counted ? std::optional(count) : std::nullopt};
@@ -121,15 +128,13 @@ class DirectoryStore final : public Store {
   Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) override {
     std::vector<StoreEntry> entries;
     for (const GuardedPut& put : puts) {
-      entries.push_back({put.key, put.value, put.expires, put.lease});
+      entries.push_back({.key = put.key,
+                         .value = put.value,
+                         .expires = put.expires,
+                         .lease = put.lease,
+                         .ttl = put.ttl});
     }
-    FIRN_TRY_ASSIGN(const WriteBatch batch, WriteBatchOf(entries));
-    if (keyspace_) {
-      FIRN_TRY_ASSIGN(Database permanent, AsReply(WithoutDefaultLifetime(*keyspace_)));
-      FIRN_TRY(AsReply(permanent.Write(batch)));
-    } else {
-      FIRN_TRY(AsReply(database()->Write(batch)));
-    }
+    FIRN_TRY(Write(entries));
     return std::vector(puts.size(), PutOutcome::kApplied);
   }
 
@@ -182,6 +187,16 @@ class DirectoryStore final : public Store {
 
   Reply<Done> CatchUp() override { return reader_ ? AsReply(reader_->CatchUp()) : Done{}; }
 
+  Reply<Done> DeferSyncs(bool defers) override {
+    if (defers && !defers_syncs_) {
+      synced_sequence_ = LastSequence();
+    } else if (!defers && defers_syncs_ && LastSequence() != synced_sequence_) {
+      FIRN_TRY(AsReply(database()->Sync()));
+    }
+    defers_syncs_ = defers;
+    return Done{};
+  }
+
   Reply<Done> Close() override {
     keyspace_.reset();
     return AsReply(database()->Close());
@@ -200,12 +215,17 @@ class DirectoryStore final : public Store {
     FIRN_TRY_ASSIGN(const auto stored, keyspace()->Get(key));
     return stored == value;
   }
+  WriteOptions OptionsFor(Ttl ttl = {}) const {
+    return {.durability = defers_syncs_ ? Durability::kProcess : Durability::kDisk,
+            .expire_after = ttl};
+  }
   std::uint64_t LastSequence() { return database()->TakeSnapshot().sequence(); }
 
   // Unlike a batch, these name the limit that a key or value exceeds.
   Reply<WriteOutcome> WriteOne(const StoreEntry& entry) {
-    FIRN_TRY(AsReply(entry.is_delete ? keyspace()->Delete(entry.key)
-                                     : keyspace()->Put(entry.key, entry.value)));
+    FIRN_TRY(AsReply(entry.is_delete
+                         ? keyspace()->Delete(entry.key, OptionsFor())
+                         : keyspace()->Put(entry.key, entry.value, OptionsFor(entry.ttl))));
     return WriteOutcome{.revision = LastSequence()};
   }
 
@@ -214,6 +234,8 @@ class DirectoryStore final : public Store {
   std::optional<Reader> reader_;
   std::optional<Database> keyspace_;
   std::string keyspace_name_;
+  bool defers_syncs_ = false;
+  std::uint64_t synced_sequence_ = 0;  // While syncs are deferred.
 };
 
 }  // namespace

@@ -145,6 +145,10 @@ class FirnStore final : public Store {
     return WriteOutcome{.revision = response.revision(), .applied = response.applied()};
   }
 
+  Reply<Incremented> Increment(std::string_view key, std::int64_t number, Ttl ttl) override {
+    return selected().Increment(key, number, ttl);
+  }
+
   Reply<Done> CheckPut(const std::string& keyspace, const StoreEntry& entry) override {
     if (!keyspace.empty() || CanExpire(entry)) {
       v1::KeyspaceId id;
@@ -223,6 +227,16 @@ class FirnStore final : public Store {
     return outcomes;
   }
 
+  // Release 0.6.0 does not tell its time, and nor does a cluster whose clocks have yet to agree.
+  Reply<std::chrono::milliseconds> Now() override {
+    const Reply<v1::ReadResponse> read = client_.Call(v1::ReadRequest(), options_);
+    if (!read && read.error().kind == client::FailureKind::kUnavailable) {
+      return read.error();
+    }
+    return read && read->clock_min_ms() != 0 ? std::chrono::milliseconds(read->clock_min_ms())
+                                             : Store::Now();
+  }
+
   Reply<std::vector<std::string>> ListKeyspaces() override {
     FIRN_TRY_ASSIGN(const std::vector<WantedKeyspace> keyspaces, DescribeKeyspaces());
     std::vector<std::string> names(keyspaces.size());
@@ -272,7 +286,9 @@ class FirnStore final : public Store {
   Reply<Done> DropKeyspace(const std::string& name) override { return catalog().Drop(name); }
 
  private:
-  static bool CanExpire(const StoreEntry& entry) { return entry.expires || entry.ttl; }
+  static bool CanExpire(const StoreEntry& entry) {
+    return entry.expires || entry.ttl.value_or(kNeverExpires) != kNeverExpires;
+  }
   static bool NeedsCommit(const StoreEntry& entry) {
     return CanExpire(entry) || !entry.keyspace.empty();
   }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/key_actions.h"
 
+#include <charconv>
 #include <cstdio>
 #include <utility>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/text/hex.h"
 #include "base/text/timestamp.h"
 #include "cli/common/json_output.h"
@@ -80,20 +80,34 @@ Reply<std::optional<StoredValue>> GetWithExpiry(const KeyActions& actions, std::
 }  // namespace
 
 Result<Ttl> ParseTtl(std::string_view text) {
+  if (text == "never") {
+    return Ttl(kNeverExpires);
+  }
   FIRN_TRY_ASSIGN(const std::chrono::seconds ttl, ParseLifetime("--ttl", text));
   if (ttl.count() == 0) {
-    return Error{ErrorCode::kInvalidArgument, "--ttl must be positive; omit it to keep the key"};
+    return Error{ErrorCode::kInvalidArgument,
+                 "--ttl must be positive; pass --ttl never to keep the key"};
   }
   return Ttl(ttl);
 }
 
+Result<std::int64_t> ParseIncrement(std::string_view text) {
+  const std::string_view digits =
+      text.starts_with('+') && !text.starts_with("+-") ? text.substr(1) : text;
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  if (error != std::errc() || end != digits.data() + digits.size()) {
+    return Error{ErrorCode::kInvalidArgument, "NUMBER is '" + std::string(text) +
+                                                  "': expected a 64-bit integer, such as 5 or -1"};
+  }
+  return number;
+}
+
 Reply<StoreEntry> WithTtl(Store& store, StoreEntry entry, Ttl ttl) {
-  if (ttl && store.kind() == StoreKind::kEtcd) {
-    FIRN_TRY_ASSIGN(entry.lease, store.GrantLease(*ttl));
-  } else if (store.kind() == StoreKind::kFirn) {
+  if (store.kind() != StoreKind::kEtcd) {
     entry.ttl = ttl;
-  } else if (ttl) {
-    entry.expires = std::chrono::system_clock::time_point(MonotonicClock().UnixNow() + *ttl);
+  } else if (ttl && ttl != kNeverExpires) {
+    FIRN_TRY_ASSIGN(entry.lease, store.GrantLease(std::chrono::ceil<std::chrono::seconds>(*ttl)));
   }
   return entry;
 }
@@ -123,7 +137,7 @@ Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness) const {
       }
       AddExpiry(json, found->expires, found->lease);
       if (found->lease != 0 && !staleness) {  // A stale read must not wait for the leader.
-        const Reply<Ttl> ttl = store.LeaseTtl(found->lease);
+        const auto ttl = store.LeaseTtl(found->lease);
         if (!ttl) {
           return WithoutLifetime(ttl.error());
         }
@@ -145,6 +159,13 @@ Reply<Done> KeyActions::Write(const StoreEntry& entry, Ttl ttl) const {
   if (!is_shell || context.is_json) {
     PrintRevision(context, written.revision);
   }
+  return Done{};
+}
+
+Reply<Done> KeyActions::Increment(std::string_view key, std::int64_t number, Ttl ttl) const {
+  FIRN_TRY_ASSIGN(const Incremented added, store.Increment(key, number, ttl));
+  context.PrintResult({{"sum", added.sum}, {"revision", added.revision}},
+                      std::to_string(added.sum) + "\n");
   return Done{};
 }
 

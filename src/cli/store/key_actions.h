@@ -16,11 +16,10 @@
 
 namespace firn::cli {
 
-// A time to live. Without one, a key stays.
-using Ttl = std::optional<std::chrono::seconds>;
-
-// Returns kInvalidArgument unless the text is a positive number of seconds.
+// Returns kInvalidArgument unless the text is a positive number of seconds, or "never".
 Result<Ttl> ParseTtl(std::string_view text);
+// Returns kInvalidArgument unless the text is a 64-bit integer, perhaps with a sign.
+Result<std::int64_t> ParseIncrement(std::string_view text);
 // Makes a put expire in the way of its store. For etcd's API, this grants a lease.
 Reply<StoreEntry> WithTtl(Store& store, StoreEntry entry, Ttl ttl);
 // Adds the fields "expires" and "lease", if the key has them.
@@ -31,6 +30,7 @@ struct KeyActions {
   // Returns whether the key exists. As text, a miss prints nothing.
   Reply<bool> Get(std::string_view key, Staleness staleness = {}) const;
   Reply<Done> Write(const StoreEntry& entry, Ttl ttl = {}) const;
+  Reply<Done> Increment(std::string_view key, std::int64_t number, Ttl ttl) const;
   // An empty prefix deletes every key, so it must be confirmed.
   Reply<WriteOutcome> DeletePrefix(const std::string& prefix, bool is_confirmed) const;
   // Returns the number of keys read, of which it prints at most `lines_max`. Stops once the output
@@ -68,7 +68,8 @@ class SpanFlags {
 class TtlFlag {
  public:
   explicit TtlFlag(const Command& command)
-      : command_(command), text_(command.Option("--ttl", "Time to live, such as 90s, 1h or 7d")) {}
+      : command_(command),
+        text_(command.Option("--ttl", "Time to live, such as 90s, 1h or 7d, or never")) {}
   Result<Ttl> Read() const { return command_.Has("--ttl") ? ParseTtl(text_) : Ttl(); }
 
  private:

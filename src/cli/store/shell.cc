@@ -68,6 +68,15 @@ class ShellCommands {
     return kOk;
   }
 
+  Outcome Increment(const Words& words) {
+    FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
+    FIRN_TRY_ASSIGN(const std::int64_t number,
+                    ParseIncrement(words.size() % 2 == 0 ? words[1] : "1"));
+    FIRN_TRY_ASSIGN(const Ttl ttl, words.size() > 2 ? ParseTtl(words.back()) : Ttl());
+    FIRN_TRY(actions_.Increment(key, number, ttl));
+    return kOk;
+  }
+
   Outcome Delete(const Words& words) {
     FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
     FIRN_TRY(actions_.Write({.key = key, .is_delete = true}));
@@ -220,6 +229,10 @@ bool HasValidPutFlags(const Words& words) {
   return words.size() == 2 || (words.size() == 4 && words[2] == "--ttl");
 }
 
+bool HasValidIncrementFlags(const Words& words) {
+  return words.size() <= 2 || words[words.size() - 2] == "--ttl";
+}
+
 bool HasValidDelFlags(const Words& words) {
   return (words[0] == "--prefix") == (words.size() > 1) &&
          (words.size() < 3 || words[2] == "--yes");
@@ -231,6 +244,8 @@ constexpr ShellCommand kShellCommands[] = {
     {kDelUsage, "delete a key or a prefix", 1, 3, ShellNeed::kWrites, &ShellCommands::Del,
      HasValidDelFlags},
     {"delete KEY", "delete a key", 1, 1, ShellNeed::kWrites, &ShellCommands::Delete},
+    {"increment KEY [NUMBER] [--ttl TIME]", "add to a number, and print the sum", 1, 4,
+     ShellNeed::kWrites, &ShellCommands::Increment, HasValidIncrementFlags},
     {"scan [PREFIX [COUNT]]", "list the entries of a prefix; a terminal gets 50", 0, 2,
      ShellNeed::kKeys, &ShellCommands::Scan},
     {"count [PREFIX]", "count keys", 0, 1, ShellNeed::kKeys, &ShellCommands::Count},
@@ -283,6 +298,14 @@ Result<const ShellCommand*> TakeShellCommand(Words& words) {
   return command;
 }
 
+// Such a write is acknowledged only by later output, or by the exit code. So a script's run of them
+// shares one sync.
+bool IsSilentWrite(const ShellSession& session, const ShellCommand& command, const Words& words) {
+  return session.is_script && !session.context.is_json &&
+         (command.run == &ShellCommands::Put || command.run == &ShellCommands::Delete ||
+          (command.run == &ShellCommands::Del && words.size() == 1));
+}
+
 Outcome RunShellLine(ShellSession& session, std::string_view line, bool may_be_truncated) {
   line.remove_suffix(line.ends_with('\r') ? 1 : 0);
   FIRN_TRY_ASSIGN(Words words,
@@ -302,6 +325,7 @@ Outcome RunShellLine(ShellSession& session, std::string_view line, bool may_be_t
     return SyntaxError("the last line has no line end, and may be truncated: add a newline");
   }
   if (command->need != ShellNeed::kNothing) {
+    FIRN_TRY(session.store.DeferSyncs(IsSilentWrite(session, *command, words)));
     FIRN_TRY(session.store.CatchUp());
   }
   return (ShellCommands(session).*command->run)(words);

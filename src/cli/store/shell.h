@@ -25,6 +25,7 @@ struct ShellSession {
   std::string keyspace{};  // Empty for the database itself.
   bool is_read_only = false;
   std::function<void(const KeySpan&)> on_miss = [](const KeySpan&) {};
+  bool is_script = false;  // Whether the lines come from a pipe or a file.
   bool has_ended = false;
 };
 

@@ -2,6 +2,7 @@
 #include "cli/store/store.h"
 
 #include "base/check.h"
+#include "base/clock.h"
 
 namespace firn::cli {
 
@@ -40,6 +41,13 @@ Reply<std::uint64_t> Store::Count(const KeySpan& keys, Staleness staleness) {
   }));
   return count;
 }
+
+Reply<Incremented> Store::Increment(std::string_view /*key*/, std::int64_t /*number*/,
+                                    Ttl /*ttl*/) {
+  return InvalidRequest("etcd's API cannot add to a value; omit --etcd, or use 'firn cas'");
+}
+
+Reply<std::chrono::milliseconds> Store::Now() { return MonotonicClock().UnixNow(); }
 
 Reply<Done> Store::SelectKeyspace(const std::optional<std::string>& /*name*/) {
   return InvalidRequest(kNoKeyspaces);

@@ -42,6 +42,9 @@ struct KeySpan {
 // acknowledged write. So it does in a directory, and in etcd's API unless any age is allowed.
 using Staleness = std::optional<std::uint64_t>;
 
+// A time to live on the store's clock, or kNeverExpires. Without one, the keyspace's applies.
+using Ttl = std::optional<std::chrono::milliseconds>;
+
 struct StoredValue {
   std::string value;
   std::uint64_t revision = 0;  // Of the key's last write. A directory has none.
@@ -60,10 +63,9 @@ struct StoreEntry {
   std::optional<std::chrono::system_clock::time_point> expires{};
   std::int64_t lease = 0;  // Only in etcd's API.
   bool is_delete = false;  // Only in writes.
-  // These are only for puts in firn.v1.
-  std::optional<std::chrono::milliseconds> ttl{};  // Counts on the cluster's clock.
-  bool ignores_lifetime = false;  // The keyspace's default lifetime does not apply.
-  std::string_view keyspace{};    // For Write: one from CreateKeyspaces. Empty is the selected one.
+  Ttl ttl{};               // For a put without `expires`. Not in etcd's API.
+  // For Write in firn.v1: one from CreateKeyspaces. Empty is the selected one.
+  std::string_view keyspace{};
 };
 
 struct WantedKeyspace {
@@ -98,6 +100,11 @@ struct WriteOutcome {
   std::optional<std::uint64_t> keys{};  // How many keys DeleteRange deleted, if known.
 };
 
+struct Incremented {
+  std::int64_t sum = 0;
+  std::uint64_t revision = 0;
+};
+
 // A put that applies only if the key's last write has this revision, or with 0 if it is missing.
 struct GuardedPut {
   std::string_view key;
@@ -105,7 +112,7 @@ struct GuardedPut {
   std::int64_t lease = 0;
   std::uint64_t revision = 0;
   std::optional<std::chrono::system_clock::time_point> expires{};  // Not in etcd's API.
-  bool ignores_lifetime = true;  // Only firn.v1 can apply the keyspace's default lifetime.
+  Ttl ttl = kNeverExpires;                                         // As in StoreEntry.
 };
 
 // Only etcd's API reports the last two.
@@ -135,6 +142,8 @@ class Store {
   // lease that this kind of store cannot keep is kInvalid.
   virtual Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) = 0;
   virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
+  // Like Database::Increment. etcd's API returns kInvalid.
+  virtual Reply<Incremented> Increment(std::string_view key, std::int64_t number, Ttl ttl);
   // Fails if the server would refuse the put, for example for its size. Changes no key. The
   // keyspace need not exist, and is the default one if the name is empty.
   virtual Reply<Done> CheckPut(const std::string& /*keyspace*/, const StoreEntry&) {
@@ -149,6 +158,9 @@ class Store {
   // order of the arguments. A directory needs no guard, because its writer holds the lock.
   virtual Reply<StoredValues> GetEach(std::span<const std::string_view> keys) = 0;
   virtual Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) = 0;
+
+  // The time by which keys expire, since 1970. It is this machine's unless a cluster tells its own.
+  virtual Reply<std::chrono::milliseconds> Now();
 
   // Only etcd's API has leases; the others return kInvalid. A lease that has ended has no TTL.
   virtual Reply<std::optional<std::chrono::seconds>> LeaseTtl(std::int64_t lease);
@@ -177,6 +189,10 @@ class Store {
   virtual Database* database() { return nullptr; }
   // A directory that is opened for reading shows the state at that time, until this is called.
   virtual Reply<Done> CatchUp() { return Done{}; }
+
+  // A directory syncs each write before it returns, unless syncs are deferred. Ending that state
+  // syncs the writes so far.
+  virtual Reply<Done> DeferSyncs(bool /*defers*/) { return Done{}; }
 
   // Syncs a directory's writes, and reports what the destructor would ignore.
   virtual Reply<Done> Close() { return Done{}; }

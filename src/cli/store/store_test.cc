@@ -46,6 +46,25 @@ TEST(DirectoryStore, KeepsAnExpiryAndRefusesALease) {
   EXPECT_EQ(visited, 1);
 }
 
+TEST(DirectoryStore, SyncsEachWriteUnlessSyncsAreDeferred) {
+  const TemporaryDirectory folder;
+  const auto store =
+      NewDirectoryStore(Database::Open(folder / "db", {.sync_interval = {}}).value());
+  const auto syncs = [&] { return store->database()->GetStatistics().wal_syncs; };
+  const StoreEntry entry{.key = "k", .value = "1"};
+  const std::uint64_t before = syncs();
+  ASSERT_TRUE(store->Write({&entry, 1}));
+  ASSERT_TRUE(store->Increment("k", 1, {}));
+  EXPECT_EQ(syncs() - before, 2U);
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_TRUE(store->DeferSyncs(true));
+    ASSERT_TRUE(store->Write({&entry, 1}));
+  }
+  EXPECT_EQ(syncs() - before, 2U);
+  ASSERT_TRUE(store->DeferSyncs(false));
+  EXPECT_EQ(syncs() - before, 3U);
+}
+
 TEST(DirectoryStore, ReadsNoValueToCountListOrDeleteKeys) {
   constexpr std::size_t kValueBytes = 100'000;
   const TemporaryDirectory folder;

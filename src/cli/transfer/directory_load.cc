@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "db/default_lifetime.h"
 #include "db/keyspace_options.h"
 #include "format/expiry.h"
 
@@ -13,8 +12,9 @@ namespace {
 
 template <typename Target>
 auto PutEntry(Target& target, const BatchEntry& entry) {
-  return entry.expires ? target.Put(entry.key, entry.value, *entry.expires)
-                       : target.Put(entry.key, entry.value);
+  return entry.expires        ? target.Put(entry.key, entry.value, *entry.expires)
+         : entry.expire_after ? target.PutWithExpiry(entry.key, entry.value, *entry.expire_after)
+                              : target.Put(entry.key, entry.value);
 }
 
 }  // namespace
@@ -24,6 +24,7 @@ std::size_t SortMemory(std::size_t memory_bytes) { return memory_bytes / 4 * 3; 
 // A table's filter and index are built in memory, so smaller tables need less of it.
 Options DatabaseOptionsWithin(std::size_t memory_bytes) {
   Options options;
+  options.durability = Durability::kProcess;  // DirectoryLoad syncs many keyspaces at once.
   options.memory_budget_bytes = memory_bytes - SortMemory(memory_bytes);
   options.memtable_bytes = std::min(options.memtable_bytes, options.memory_budget_bytes / 4);
   options.table_bytes = std::min(options.table_bytes, options.memory_budget_bytes);
@@ -66,6 +67,8 @@ Result<void> DirectoryLoad::Put(const Record& record) {
   BatchEntry entry{.key = record.key, .value = record.value};
   if (record.expires_at_ms != 0) {
     entry.expires = TimePointOf(UnixTime(record.expires_at_ms));
+  } else if (staged_.ignores_lifetimes() && !record.keyspace.empty()) {
+    entry.expire_after = kNeverExpires;
   }
   if (load_) {
     return PutEntry(*load_, entry);
@@ -80,9 +83,6 @@ Result<void> DirectoryLoad::BeginKeyspace() {
   if (!staged.name.empty()) {
     FIRN_TRY_ASSIGN(options_before_, StoredKeyspaceOptions(database_, staged.name));
     FIRN_TRY_ASSIGN(keyspace_, database_.Keyspace(staged.name, staged.options));
-    if (staged_.ignores_lifetimes()) {
-      FIRN_TRY_ASSIGN(keyspace_, WithoutDefaultLifetime(keyspace_));
-    }
   }
   return current_ == 0 ? BeginBulkLoad() : Result<void>();
 }

@@ -129,6 +129,10 @@ void ReadCall::FinishWithoutView() {
   if (hold_ != nullptr) {
     hold_->Keep();
   }
+  if (request_.queries().empty() && plan_.changes == nullptr) {
+    const auto now = std::max(service_.replica.ClusterNow(), std::chrono::milliseconds(0));
+    response_.set_clock_min_ms(static_cast<std::uint64_t>(now.count()));
+  }
   ReleaseAndEnd({});
 }
 
