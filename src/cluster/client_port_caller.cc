@@ -98,7 +98,6 @@ PeerReply ViewIn(const Response& response) {
   return view;
 }
 
-// Older releases report no directory id and no peer address.
 Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::string& endpoint) {
   v1::GetStatusResponse response;
   const client::Attempt attempt =
@@ -127,6 +126,9 @@ Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::stri
   view.may_be_second = response.bootstrap().may_be_second();
   view.has_archive_key = !client::TrailerOf(attempt.trailers, kArchiveKeyTrailer).empty();
   if (view.cluster == 0) {
+    if (view.supported_level == 0 && response.version().starts_with("0.6.")) {
+      view.supported_level = kBaseLevel;  // That release names its level only once it has joined.
+    }
     view.members[view.node] = {response.directory_id(), view.peer_address, endpoint};
     view.members[view.node].wants_vote = response.bootstrap().wants_vote();
     view.settings_hash = response.bootstrap().list_hash();
@@ -172,9 +174,7 @@ Result<client::ResponseTo<Request>> ClientPortCaller::Attempt::SendAsMember(
       return response;
     }
   }
-  return Send(request,
-              caller.proofs_->Prove(request, call.is_for_administrator ? ProofFor::kAdministrator
-                                                                       : ProofFor::kItself));
+  return Send(request, caller.proofs_->Prove(request, ProofFor::kItself));
 }
 
 template <typename Request>

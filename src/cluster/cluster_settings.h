@@ -31,7 +31,6 @@ struct ClusterSettings {
   net::TlsCredentials peer_tls;
   bool peer_port_has_tls = false;  // The advertised peer address requires TLS.
   std::string server_authority;
-  bool serves_etcd = false;                             // The etcd API is enabled.
   bool acts_as_etcd = false;                            // Started by `firn etcd serve`.
   std::shared_ptr<const EtcdDirectory> etcd_directory;  // Set if the node takes etcd's data over.
   // How the user writes these two settings, for messages.

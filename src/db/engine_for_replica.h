@@ -12,7 +12,6 @@
 
 #include "base/strong_id.h"
 #include "db/version/applied_point.h"
-#include "db/version/format_level.h"
 #include "db/version/live_snapshots.h"
 #include "db/version/store_size.h"
 #include "firn/options.h"
@@ -57,9 +56,6 @@ class EngineForReplica {
   virtual UnixTime next_expiry() const = 0;
   // Call when a keyspace's row gets a codec. The next open reads it from there.
   virtual void BindCodec(std::uint32_t keyspace, Compression compression) = 0;
-
-  // Starts at Environment::format_level.
-  virtual FormatGate& format() = 0;
 
   // Whether background work hit a full disk and has not succeeded since.
   virtual bool lacks_space() const = 0;

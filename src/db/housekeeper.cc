@@ -65,11 +65,8 @@ std::chrono::nanoseconds Housekeeper::Tick() {
 bool Housekeeper::MustKeepTicking() const {
   const bool is_flushing =
       !state_.view()->frozen_newest_first.empty() && !state_.background_error.stopped();
-  const FormatGate& format = state_.tree.format();
-  const bool awaits_format = !format.Allows(format.requested());
-  return ticker_.was_woken() || is_flushing || awaits_format ||
-         uses_.health.HasUnreportedStalls() || state_.tree.tables().refused() > 0 ||
-         state_.setup.replicated_time != nullptr;
+  return ticker_.was_woken() || is_flushing || uses_.health.HasUnreportedStalls() ||
+         state_.tree.tables().refused() > 0 || state_.setup.replicated_time != nullptr;
 }
 
 std::chrono::nanoseconds Housekeeper::ShareMemory() {

@@ -103,7 +103,6 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   void BindCodec(std::uint32_t keyspace, Compression compression) override {
     state_.setup.codecs->Set(keyspace, compression);
   }
-  FormatGate& format() override { return state_.tree.format(); }
   bool lacks_space() const override { return state_.background_error.no_space().has_value(); }
   bool is_low_on_space() const override { return reserve_.is_low(); }
   void AttachLogReserve(std::shared_ptr<ReserveFiles> files) override {

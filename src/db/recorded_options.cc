@@ -19,7 +19,8 @@
 namespace firn {
 namespace {
 
-constexpr std::string_view kFormatName = "format_level=";
+// The cluster level of the newest format of tables. Commands of release 0.6.0 write no newer one.
+constexpr std::string_view kFormatLine = "format_level=9\n";
 
 // The open refuses an enumerator that has no name, but only after this call.
 std::string FormatRecordedValue(const OptionField& field) {
@@ -44,19 +45,6 @@ OptionValue ParseRecordedValue(std::string_view text) {
   return std::string(text);
 }
 
-// Release 0.5.0 was the first with a record, and does not name its format.
-FormatLevel FormatOfWriter(std::string_view record) {
-  for (const std::string& line : ListItems(record, '\n')) {
-    if (line.starts_with(kFormatName)) {
-      const OptionValue value = ParseRecordedValue(line.substr(kFormatName.size()));
-      if (const auto* const level = std::get_if<std::uint64_t>(&value)) {
-        return FormatLevelAt(*level);
-      }
-    }
-  }
-  return FormatLevel::kPackedPages;
-}
-
 }  // namespace
 
 std::string EncodeRecordedOptions(const Options& options) {
@@ -69,7 +57,7 @@ std::string EncodeRecordedOptions(const Options& options) {
       record.append(row.name).append("=").append(FormatRecordedValue(row.field(values))) += '\n';
     }
   }
-  return record.append(kFormatName).append(std::to_string(ClusterLevelOf(kNewestFormat))) += '\n';
+  return record.append(kFormatLine);
 }
 
 std::optional<Options> ApplyRecordedOptions(std::string_view record, const Options& own) {
@@ -113,8 +101,6 @@ Result<AdoptedOptions> AdoptOptions(const std::shared_ptr<FileSystem>& files,
   if (!recorded) {
     adopted.options.compact_when_idle = false;
   }
-  adopted.format_level =
-      std::max(recorded ? FormatOfWriter(record) : FormatLevel::kBlobFiles, tree->format());
   return adopted;
 }
 

@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 
-#include "db/version/format_level.h"
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -30,12 +29,10 @@ std::string ReadRecordedOptions(FileSystem& files, const std::string& directory)
 struct AdoptedOptions {
   Options options;  // Always with a WAL.
   bool empties_log = false;
-  FormatLevel format_level = kNewestFormat;
 };
 
-// Applies the directory's record and its retention of changes to `own`. The result
-// introduces no format that the program may lack. Without a record, it rewrites no tables at rest.
-// Takes no lock. Returns kNotFound if there is no database.
+// Applies the directory's record and its retention of changes to `own`. Without a record, the
+// result rewrites no tables at rest. Takes no lock. Returns kNotFound if there is no database.
 Result<AdoptedOptions> AdoptOptions(const std::shared_ptr<FileSystem>& files,
                                     const std::string& directory, const Options& own);
 

@@ -87,7 +87,7 @@ void Lessor::Revoke(std::uint64_t lease) {
   }
 }
 
-void Lessor::BeginToLead(bool may_log) {
+void Lessor::BeginToLead() {
   by_due_.clear();
   cohorts_.clear();
   leads_since_ms_ = DeadlineIn(0);
@@ -101,11 +101,9 @@ void Lessor::BeginToLead(bool may_log) {
     const auto logged = std::ranges::lower_bound(ages_, lease.sequence, {}, &LeaseAge::sequence);
     const LeaseAge& age = logged != ages_.end() ? *logged : youngest;
     lease.has_expired = false;
-    lease.is_inherited = may_log;
+    lease.is_inherited = true;
     SetDue(each, DeadlineIn(lease.seconds) - std::min(age.idle_ms, lease.seconds * kMsPerSecond));
-    if (may_log) {
-      ++cohorts_.try_emplace(age.sequence, Cohort{.idle_ms = age.idle_ms}).first->second.size;
-    }
+    ++cohorts_.try_emplace(age.sequence, Cohort{.idle_ms = age.idle_ms}).first->second.size;
   }
 }
 

@@ -48,9 +48,8 @@ class Lessor {
   void Revoke(std::uint64_t lease);
   void SetAges(std::vector<LeaseAge> ages) { ages_ = std::move(ages); }
 
-  // Call when this node leads, and has applied all entries of earlier terms. It inherits no lease
-  // unless `may_log`, which must then hold for all later leaders too.
-  void BeginToLead(bool may_log);
+  // Call when this node leads, and has applied all entries of earlier terms.
+  void BeginToLead();
   // Whether a renewal must be applied from the log before it is answered.
   bool IsInherited(std::uint64_t lease) const;
   // Returns the ages to log now, if any.

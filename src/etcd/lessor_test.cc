@@ -50,7 +50,7 @@ TEST(Lessor, ResetsTtlsOnBecomingLeader) {
   lessor.Grant(1, 10);
   lessor.Pass(milliseconds(20'000));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{1});
-  lessor.BeginToLead(true);
+  lessor.BeginToLead();
   EXPECT_EQ(lessor.Answer({.lease = 1}).remaining_seconds, 10u);
   lessor.Pass(milliseconds(9'999));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{});
@@ -62,14 +62,14 @@ TEST(Lessor, ContinuesEachLeaseAtItsLoggedAge) {
   Lessor lessor;
   for (std::uint64_t lease = 1; lease <= 3; ++lease) {
     lessor.Grant(lease, 10, lease);
-    lessor.BeginToLead(true);
+    lessor.BeginToLead();
     lessor.Pass(milliseconds(2'000));
     lessor.SetAges(lessor.TakeAgesIfDue().value().ages);
   }
   lessor.NoteChanges(std::vector{LeaseChangeOf(Renew{2}, TxnError::kNone, 4).value()});
   EXPECT_FALSE(lessor.IsInherited(2));
   lessor.Pass(milliseconds(60'000));  // Without a leader.
-  lessor.BeginToLead(true);
+  lessor.BeginToLead();
   EXPECT_EQ(lessor.Answer({.lease = 1}).remaining_seconds, 4u);
   EXPECT_EQ(lessor.Answer({.lease = 2}).remaining_seconds, 10u);
   EXPECT_EQ(lessor.Answer({.lease = 3}).remaining_seconds, 8u);

@@ -53,8 +53,8 @@ struct Refused {
 
 // A node dials each peer twice, so that heartbeats and votes never wait behind data.
 enum class PeerChannel : std::uint8_t {
-  kData,     // Also carries the control messages while the other one is not open.
-  kControl,  // Releases before 0.3.0 refuse it.
+  kData,  // Also carries the control messages while the other one is not open.
+  kControl,
 };
 
 // Sent by the dialler.

@@ -154,10 +154,6 @@ void PeerLink::OnControlEnded(const ConnectionEnd& end) {
   control_.is_open = false;
   RouteFrames();
   Flush();
-  if (end.refusal == HandshakeError::kVersion) {  // An upgrade ends the data connection too.
-    return Report(PeerChannel::kControl,
-                  "it runs an earlier release, so heartbeats share a connection with data");
-  }
   if (!end.is_reset && end.refusal != HandshakeError::kUnreachable) {
     Report(PeerChannel::kControl, end.reason, end.refusal && NeedsOperator(*end.refusal));
   }

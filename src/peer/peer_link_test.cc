@@ -40,7 +40,7 @@ class PeerLinkTest : public testing::Test {
     WaitUntil([&] { return one->statistics().outgoing_control_open != 0; });
     return control;
   }
-  net::RawSocket AcceptAsAnEarlierRelease() {
+  net::RawSocket AcceptDataAlone() {
     net::RawSocket data = AcceptData();
     AcceptAs(2, *listener, PeerChannel::kControl, Refused{HandshakeError::kVersion, "features"})
         .AwaitEnd();
@@ -85,7 +85,7 @@ TEST_F(PeerLinkTest, RedialsAResetAtOnceWithoutTheNameServerOrAnAlarm) {
 TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsRefused) {
   Start();
   {
-    const net::RawSocket data = AcceptAsAnEarlierRelease();
+    const net::RawSocket data = AcceptDataAlone();
     listener.reset();
   }
   one->AwaitUnreachable(kTwo);
@@ -94,15 +94,15 @@ TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsRefused) {
 // A proxy does that for a peer that is down.
 TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsClosedWithoutAnAnswer) {
   Start();
-  AcceptAsAnEarlierRelease();
+  AcceptDataAlone();
   listener->Accept();
   one->AwaitUnreachable(kTwo);
 }
 
 TEST_F(PeerLinkTest, BacksOffFromAPeerThatAnswersAndCloses) {
   Start();
-  AcceptAsAnEarlierRelease();
-  AcceptAsAnEarlierRelease();
+  AcceptDataAlone();
+  AcceptDataAlone();
   one->AwaitLosses(kTwo, 2);
   EXPECT_EQ(DialsOnceThePeerConnects(), 4u);
 }
@@ -185,19 +185,6 @@ TEST_F(PeerLinkTest, DataConnectionStandsInWhileTheControlConnectionIsRedialled)
   ExpectCarries(data, kHeartbeat);
   ExpectCarries(AcceptControl(), kHeartbeat);
   EXPECT_FALSE(one->was_unreachable(kTwo));
-}
-
-TEST_F(PeerLinkTest, EarlierReleaseGetsEverythingOnOneConnectionUntilItIsUpgraded) {
-  Start();
-  {
-    const net::RawSocket data = AcceptAsAnEarlierRelease();
-    one->AwaitLog("it runs an earlier release");
-    ExpectCarries(data, kHeartbeat);
-    ExpectCarries(data, kAppend);
-    EXPECT_EQ(DialsOnceThePeerConnects(), 2u);
-  }
-  const net::RawSocket data = AcceptData();
-  ExpectCarries(AcceptControl(), kHeartbeat);
 }
 
 }  // namespace

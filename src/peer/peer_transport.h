@@ -135,7 +135,7 @@ class PeerTransport final : public PeerSender {
   // See PeerEvents::unregistered. Holds until that node connects from its registered address.
   void Approve(NodeId node, const std::string& address);
 
-  // Measures the round-trip time to each connected peer. Requires kLevelOfPings.
+  // Measures the round-trip time to each connected peer.
   void Ping();
 
   PeerTransportStatistics Statistics() const;

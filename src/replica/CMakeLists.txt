@@ -6,7 +6,7 @@ firn_part(replica
     cluster_clock.cc fitness.cc fitness_monitor.cc node_repair.cc time_marker.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc
     claim_index.cc hold_queue.cc published_store.cc request_inbox.cc turn_arbiter.cc
-    leader_lease.cc lease_promise.cc batch_pacer.cc round_trip_meter.cc
+    leader_lease.cc lease_promise.cc level_gate.cc batch_pacer.cc round_trip_meter.cc
   USES backup replica_snapshot replica_node replica_state member_archive archive_writer db db_read replica_log
     replica_types wal etcd env raft base)
 if(FIRN_TESTS)
@@ -21,7 +21,7 @@ if(FIRN_TESTS)
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
       driver_test.cc fitness_test.cc fitness_timeline_test.cc forwarder_test.cc full_disk_test.cc
       interrupted_write_test.cc lease_keeper_test.cc limits_test.cc loan_test.cc
-      membership_change_test.cc
+      level_gate_test.cc membership_change_test.cc
       membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
       repair_test.cc replica_test.cc state_snapshot_test.cc unfit_member_test.cc
       write_health_test.cc

@@ -8,10 +8,8 @@
 
 namespace firn {
 
-void Applier::Start(std::vector<StoredEntry> entries, std::optional<Term> live_since) {
-  task_.Start([this, live_since, entries = std::move(entries)]() mutable {
-    return Run(entries, live_since);
-  });
+void Applier::Start(std::vector<StoredEntry> entries) {
+  task_.Start([this, entries = std::move(entries)]() mutable { return Run(entries); });
 }
 
 std::optional<Applier::Batch> Applier::Take() {
@@ -29,7 +27,7 @@ void Applier::Refresh() {
   cluster_level_ = node_.machine->cluster_level();
 }
 
-Applier::Batch Applier::Run(std::vector<StoredEntry>& entries, std::optional<Term> live_since) {
+Applier::Batch Applier::Run(std::vector<StoredEntry>& entries) {
   const Clock& clock = context_.scheduler.clock();
   Batch batch;
   for (StoredEntry& stored : entries) {
@@ -41,8 +39,7 @@ Applier::Batch Applier::Run(std::vector<StoredEntry>& entries, std::optional<Ter
       break;
     }
     const std::chrono::nanoseconds start = clock.Now();
-    Result<StateMachine::Applied> result =
-        Apply(stored.entry, live_since && stored.entry.term >= *live_since);
+    Result<StateMachine::Applied> result = Apply(stored.entry);
     if (!result) {
       batch.store_error = std::move(result).error();
       break;
@@ -52,7 +49,7 @@ Applier::Batch Applier::Run(std::vector<StoredEntry>& entries, std::optional<Ter
   return batch;
 }
 
-Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live) {
+Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry) {
   StateMachine& machine = *node_.machine;
   if (entry.data.size() > context_.config.group_bytes_max && IsWideGroup(entry.data)) {
     wide_bytes_ = entry.data.size();
@@ -66,9 +63,7 @@ Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live
     context_.scheduler.Pause(kRetryDelay);
     return !gives_up_;
   };
-  const auto now =
-      is_live ? std::optional(context_.scheduler.clock().ExactUnixNow()) : std::nullopt;
-  Result<StateMachine::Applied> result = machine.Apply(entry, {wait_for_store}, now);
+  Result<StateMachine::Applied> result = machine.Apply(entry, {wait_for_store});
   awaits_cold_row_.store(false, std::memory_order_relaxed);
   if (!result) {
     machine.AbandonEntry(before);

@@ -44,9 +44,8 @@ class Applier {
     std::optional<Error> store_error;
   };
 
-  // The entries must follow state().index, and hold no membership change. See
-  // EntryClock::LiveSince for `live_since`.
-  void Start(std::vector<StoredEntry> entries, std::optional<Term> live_since);
+  // The entries must follow state().index, and hold no membership change.
+  void Start(std::vector<StoredEntry> entries);
   // Returns the batch once, after it has ended. state() then includes it.
   std::optional<Batch> Take();
   bool is_busy() const { return task_.is_in_flight(); }
@@ -62,11 +61,10 @@ class Applier {
   const ReplicaState& state() const { return state_; }
   // Rises within a batch, before the host learns of it, because callers then submit what it allows.
   std::uint64_t cluster_level() const { return cluster_level_; }
-  bool allows_wide_groups() const { return cluster_level_ >= kLevelOfWideGroups; }
 
  private:
-  Batch Run(std::vector<StoredEntry>& entries, std::optional<Term> live_since);
-  Result<StateMachine::Applied> Apply(const LogEntry& entry, bool is_live);
+  Batch Run(std::vector<StoredEntry>& entries);
+  Result<StateMachine::Applied> Apply(const LogEntry& entry);
 
   const DriverContext& context_;
   const NodeParts& node_;

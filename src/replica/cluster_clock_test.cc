@@ -19,7 +19,7 @@ constexpr std::chrono::hours kYear{24 * 365};
 class ExpiringCluster : public ElectedCluster {
  public:
   explicit ExpiringCluster(std::uint64_t count) : ElectedCluster(count) {
-    Execute(world, leader(), {.operations = EncodeClusterLevel(kLevelOfTransactions)});
+    Execute(world, leader(), {.operations = EncodeClusterLevel(kClusterLevel)});
     Wait(2s);
   }
 
@@ -96,7 +96,7 @@ TEST(ClusterClock, AWrongLeaderAwaitsTheLastReadingBeforeItRefusesALifetime) {
   TestReplica& leader = cluster.leader();
   leader.scheduler().SetWallClockError(kYear);
   cluster.world.isolated = {{leader.id().value % 3 + 1}};
-  Execute(cluster.world, leader, {.operations = EncodeClusterLevel(kLevelOfTransactions)});
+  Execute(cluster.world, leader, {.operations = EncodeClusterLevel(kClusterLevel)});
   const Mutation put{.span = Span::Key(0, "k"), .expiry = Mutation::Expiry::kAfter, .time = 1h};
   const std::string commit = Encode(CommitCommand{.mutations = {put}});
   leader.Submit({.kind = Command::Kind::kCommit, .operations = commit}, false,
@@ -104,24 +104,6 @@ TEST(ClusterClock, AWrongLeaderAwaitsTheLastReadingBeforeItRefusesALifetime) {
   cluster.world.Steps(20);
   cluster.world.isolated.clear();
   EXPECT_TRUE(cluster.world.StepUntil([&] { return ValueAt(leader, "k").has_value(); }));
-}
-
-TEST(ClusterClock, StampsACommitThatArrivesAsSoonAsTheLevelIsVisible) {
-  ElectedCluster cluster(1);
-  TestReplica& leader = cluster.leader();
-  const std::string level = EncodeClusterLevel(kLevelOfTransactions);
-  leader.Submit({.operations = level}, false, [](const CommandReply&) {});
-  // Ends after the apply lane has run, and before the driver takes its batch.
-  while (leader.replica().cluster_level() < kLevelOfTransactions) {
-    cluster.world.Turn(leader);
-    ASSERT_TRUE(leader.scheduler().RunOne());
-  }
-  const Mutation put{.span = Span::Key(0, "k"), .expiry = Mutation::Expiry::kAfter, .time = 1h};
-  const std::string commit = Encode(CommitCommand{.mutations = {put}});
-  leader.Submit({.kind = Command::Kind::kCommit, .operations = commit}, false,
-                [](const CommandReply& reply) { EXPECT_EQ(reply.status, CommandStatus::kDone); });
-  EXPECT_TRUE(cluster.world.StepUntil([&] { return ValueAt(leader, "k").has_value(); }));
-  cluster.world.Steps(10);
 }
 
 TEST(ClusterClock, AMemberDoesNotTrustItsOwnClockAfterAStart) {

@@ -165,10 +165,7 @@ void ColdRowGate::Decide(std::uint64_t id) {
     setup_.hand_over(verdict.successor);
     held.waiter->OnReply({.status = CommandStatus::kNotLeader});
   } else {
-    // An older member that has forwarded the command would not understand the exact status.
-    const bool may_be_mixed = setup_.applier.cluster_level() < kLevelOfRowLoads;
-    held.waiter->OnReply(
-        {.status = may_be_mixed ? CommandStatus::kOverloaded : CommandStatus::kColdRows});
+    held.waiter->OnReply({.status = CommandStatus::kColdRows});
   }
 }
 
@@ -183,7 +180,7 @@ void ColdRowGate::Announce() {
   cold_members_[config_.id] = {.heard_at = ticks_, .is_blocked = is_blocked};
   const bool is_due =
       !was_cold || was_blocked != is_blocked || ticks_ % config_.election_ticks == 0;
-  if (!is_due || setup_.applier.cluster_level() < kLevelOfRowLoads) {
+  if (!is_due) {
     return;
   }
   for (const NodeId voter : setup_.applier.state().membership.voters) {

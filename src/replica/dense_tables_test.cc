@@ -48,9 +48,6 @@ class DenseTables : public testing::Test {
   }
 
   TestReplica& Follower() { return world_.node(cluster_.leader().id().value % 3 + 1); }
-  void RaiseTo(std::uint64_t level) {
-    Execute(world_, cluster_.leader(), {.operations = EncodeClusterLevel(level)});
-  }
   void FillAndCompact() {
     for (std::uint64_t i = 0; i < kKeys; ++i) {
       ASSERT_EQ(cluster_.Put(KeyOf(i), ValueOf(i)).status, CommandStatus::kDone);
@@ -68,17 +65,9 @@ class DenseTables : public testing::Test {
   TestCluster& world_ = cluster_.world;
 };
 
-TEST_F(DenseTables, IdleMembersConvertOnlyOnceTheLevelAllowsIt) {
-  RaiseTo(kLevelOfDenseTables - 1);
+TEST_F(DenseTables, IdleMembersHaveDenseTables) {
   FillAndCompact();
   Follower().Start();
-  world_.Steps(1'000);
-  for (std::uint64_t id = 1; id <= 3; ++id) {
-    Engine& engine = world_.node(id).machine().engine();
-    EXPECT_EQ(CountDenseFiles(engine).with_properties, 0) << id;
-    EXPECT_EQ(engine.for_replica().format().requested(), FormatLevel::kDenseTables) << id;
-  }
-  RaiseTo(kLevelOfDenseTables);
   world_.Steps(1'000);
   for (std::uint64_t id = 1; id <= 3; ++id) {
     ExpectDenseAndComplete(world_.node(id).machine().engine());
@@ -86,7 +75,6 @@ TEST_F(DenseTables, IdleMembersConvertOnlyOnceTheLevelAllowsIt) {
 }
 
 TEST_F(DenseTables, ReachALaggingMemberInASnapshot) {
-  RaiseTo(kLevelOfDenseTables);
   TestReplica& away = Follower();
   away.LosePower(world_.random());
   FillAndCompact();
@@ -100,7 +88,6 @@ TEST_F(DenseTables, ReachALaggingMemberInASnapshot) {
 }
 
 TEST_F(DenseTables, ReplaceTheStoreOfADamagedMember) {
-  RaiseTo(kLevelOfDenseTables);
   FillAndCompact();
   TestReplica& damaged = Follower();
   ASSERT_GT(CountDenseFiles(damaged.machine().engine()).with_phrases, 0);
@@ -114,7 +101,6 @@ TEST_F(DenseTables, ReplaceTheStoreOfADamagedMember) {
 }
 
 TEST_F(DenseTables, AreBackedUpAndRestored) {
-  RaiseTo(kLevelOfDenseTables);
   FillAndCompact();
   const auto source = BackupSource::Begin(cluster_.leader().machine().engine(), "/node", 1).value();
   const NodeSetup setup{.environment = {.files = std::make_shared<MemoryFileSystem>(),
@@ -128,7 +114,6 @@ TEST_F(DenseTables, AreBackedUpAndRestored) {
   }
   restoration.Finish().value();
   const NodeParts parts = OpenNode(setup).value();
-  EXPECT_EQ(parts.machine->cluster_level(), kLevelOfDenseTables);
   ExpectDenseAndComplete(parts.machine->engine());
 }
 

@@ -38,17 +38,10 @@ constexpr std::uint64_t kSyncTicks = 2;
 // Election timeouts by which even a voter that campaigns last has given up on its leader.
 constexpr std::uint64_t kSilentLeaderTimeout = 4;
 
-// Returns the status with which a member refuses the command, or kDone. The forwarder has checked
-// what it receives, and its sender has seen the level rise, even if this node has not applied that.
-CommandStatus JudgeCommand(const Command& command, bool is_forwarded, std::uint64_t level) {
-  if ((!is_forwarded && IsDatabaseCommand(command) && !CheckDatabaseCommand(command)) ||
-      !FitsEngineBatch(command)) {
-    return CommandStatus::kRefused;
-  }
-  if (level < kLevelOfWideCommits && IsWideCommit(command)) {
-    return is_forwarded ? CommandStatus::kOverloaded : CommandStatus::kRefused;
-  }
-  return CommandStatus::kDone;
+// The forwarder has checked what it receives.
+bool IsValid(const Command& command, bool is_forwarded) {
+  return (is_forwarded || !IsDatabaseCommand(command) || CheckDatabaseCommand(command)) &&
+         FitsEngineBatch(command);
 }
 
 // Sessions are small, and a client needs one to delete.
@@ -132,9 +125,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   gate_.Tick();
   holds_.Tick();
   entry_clock_.Tick(engine()->LatestSequence());
-  if (applier_.cluster_level() >= kLevelOfTransactions) {
-    cluster_clock_.Tick(replica_state().term == state_.hard.term);
-  }
+  cluster_clock_.Tick(replica_state().term == state_.hard.term);
+  level_gate_.Tick();
   leases_.Tick();
   reads_.Tick();
   forwarder_.Tick();
@@ -323,19 +315,27 @@ void Driver::SendStamped(RaftMessage message) {
   context_.peers.Send(message.lease_stamp == 0 ? message : MessageWriter(message, bytes).Finish());
 }
 
-void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
-  // Older members would stop on a command with an author. The sender of a forwarded command has
-  // seen the cluster level rise, even if this node has not applied that yet.
-  if (route != Route::kForwarded && applier_.cluster_level() < kLevelOfAuthors) {
-    command.author = {};
+void Driver::Submit(const Command& command, Route route, CommandWaiter& waiter) {
+  if (!IsValid(command, route == Route::kForwarded)) {
+    waiter.OnReply({.status = CommandStatus::kRefused});
+  } else if (level_gate_.is_open() || !(is_leader() || MayForward(route))) {
+    SubmitPastGate(command, route, waiter);
+  } else if (fitness_.refuses_requests()) {
+    waiter.OnReply({.status = CommandStatus::kUnfit});
+  } else {
+    level_gate_.Hold(waiter,
+                     [this, command, route, &waiter] { SubmitPastGate(command, route, waiter); });
   }
-  if (const CommandStatus status =
-          JudgeCommand(command, route == Route::kForwarded, applier_.cluster_level());
-      status != CommandStatus::kDone) {
-    waiter.OnReply({.status = status});
-  } else if (is_leader()) {
+}
+
+bool Driver::MayForward(Route route) const {
+  return route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader);
+}
+
+void Driver::SubmitPastGate(const Command& command, Route route, CommandWaiter& waiter) {
+  if (is_leader()) {
     SubmitAsLeader(command, route, waiter);
-  } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader)) {
+  } else if (MayForward(route)) {
     Forward(command, waiter);
   } else {
     waiter.OnReply({.status = CommandStatus::kNotLeader});
@@ -343,11 +343,7 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
 }
 
 void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& waiter) {
-  // The sender has applied the level before this node.
   const bool is_list = command.kind == Command::Kind::kCommitList;
-  const bool is_early =
-      IsDatabaseCommand(command) &&
-      applier_.cluster_level() < (is_list ? kLevelOfCommitLists : kLevelOfTransactions);
   if (fitness_.refuses_requests()) {
     waiter.OnReply({.status = CommandStatus::kUnfit});
   } else if (const std::optional<etcd::AskLease> question = LeaseQuestionOf(command)) {
@@ -358,7 +354,7 @@ void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& 
     const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
-  } else if (is_early || (!is_list && !range_deletes_.Admit(command, *engine(), clock_))) {
+  } else if (!is_list && !range_deletes_.Admit(command, *engine(), clock_)) {
     waiter.OnReply({.status = CommandStatus::kOverloaded});
   } else {
     is_list ? QueueCommitList(command, waiter) : QueueWrite(command, waiter);
@@ -385,6 +381,7 @@ void Driver::QueueCommitList(const Command& list, CommandWaiter& waiter) {
 }
 
 void Driver::GiveUpWaiting() {
+  level_gate_.RefuseHeld(CommandStatus::kNotLeader);
   holds_.AbortPending();
   gate_.AbortPending();
 }
@@ -447,7 +444,6 @@ void Driver::ChangeMembership(const MembershipRequest& request,
                                                        .self = config_.id,
                                                        .commit = state_.hard.commit,
                                                        .peers = peers,
-                                                       .cluster_level = applier_.cluster_level(),
                                                        .caught_up_at = caught_up_at,
                                                        .is_term_new = fitness_.lags().is_term_new(),
                                                        .borrowers = loans_.Borrowers()});
@@ -610,10 +606,11 @@ Result<void> Driver::Turn() {
   BeginWrite();  // The disk works while entries are applied.
   time_marker_.Turn();
   StartReadRound();
+  level_gate_.Turn();
   FIRN_TRY(ApplyCommitted());
   if (repair_.is_store_broken()) {
     GiveUpWaiting();
-  } else if (is_leader()) {
+  } else if (is_leader() && level_gate_.is_open()) {
     leases_.Turn(disk_.IsFull());
   }
   reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
@@ -681,14 +678,12 @@ void Driver::ProposeGroup() {
     return;
   }
   // A cluster that has never had a transaction depends on no clock, and keeps its formats.
-  const bool needs_time = applier_.cluster_level() >= kLevelOfTransactions &&
-                          (has_database_commands_ || replica_state().time != UnixTime{0});
+  const bool needs_time = has_database_commands_ || replica_state().time != UnixTime{0};
   const std::optional<ClusterTime> time = needs_time ? cluster_clock_.Read() : std::nullopt;
   if (IsThrottled() || (needs_time && !time)) {
     return;
   }
-  std::string group =
-      proposals_.BuildGroup(applier_.allows_wide_groups(), entry_clock_.ReadForGroup(), time);
+  std::string group = proposals_.BuildGroup(entry_clock_.ReadForGroup(), time);
   const std::size_t bytes = group.size();
   const ProposalStatus status = raft_->Propose(std::move(group));
   if (status == ProposalStatus::kAppended) {
@@ -842,7 +837,7 @@ Result<void> Driver::ApplyCommitted() {
   while (MayApply()) {
     FIRN_INVARIANT("I-R6", !is_installing(), applied());
     if (std::vector<StoredEntry> batch = NextBatch(); !batch.empty()) {
-      applier_.Start(std::move(batch), entry_clock_.LiveSince());
+      applier_.Start(std::move(batch));
     } else if (const Result<LogEntry> change = log().Read(applied().Next())) {
       FIRN_TRY(ApplyChange(*change));
     } else {

@@ -47,6 +47,7 @@
 #include "replica/leader_lease.h"
 #include "replica/lease_keeper.h"
 #include "replica/lease_promise.h"
+#include "replica/level_gate.h"
 #include "replica/link_monitor.h"
 #include "replica/loan_keeper.h"
 #include "replica/log_read_ahead.h"
@@ -89,7 +90,7 @@ class Driver final : private RaftHost {
     kForwardable,  // A follower forwards the command to the leader.
     kForwarded,    // From a follower; never forwarded again.
   };
-  void Submit(Command command, Route route, CommandWaiter& waiter);
+  void Submit(const Command& command, Route route, CommandWaiter& waiter);
   // Replies kDone once the state machine holds every write that any node acknowledged before the
   // call, or kUnknown if that cannot be confirmed.
   void Read(ReadCallback reply);
@@ -101,6 +102,8 @@ class Driver final : private RaftHost {
   void NoteReader() { raft_->RequestPromptCommits(); }
   // See TimeMarker::Advance.
   void AdvanceTime(ReadCallback reply) { time_marker_.Advance(std::move(reply)); }
+  // See LevelGate.
+  void AllowNewestLevel() { level_gate_.AllowNewestLevel(); }
   // One change at a time. Replies once it is applied.
   void ChangeMembership(const MembershipRequest& request,
                         std::function<void(const MembershipReply&)> reply);
@@ -190,6 +193,8 @@ class Driver final : private RaftHost {
 
   Result<void> StartRaft();
   void ReceiveRaft(NodeId from, std::string_view bytes);
+  bool MayForward(Route route) const;
+  void SubmitPastGate(const Command& command, Route route, CommandWaiter& waiter);
   void SubmitAsLeader(const Command& command, Route route, CommandWaiter& waiter);
   bool LacksSpaceFor(const Command& command) const;
   void QueueWrite(const Command& command, CommandWaiter& waiter);
@@ -300,7 +305,14 @@ class Driver final : private RaftHost {
                                .peers = links_,
                                .applied = applier_.state(),
                                .is_active = [this](NodeId peer) { return IsActive(peer); }}};
-  // These three outlive the queues, whose destructors reply to their requests.
+  // These outlive the queues, whose destructors reply to their requests.
+  LevelGate level_gate_{{.context = context_,
+                         .node = node_,
+                         .raft = state_,
+                         .applier = applier_,
+                         .submit = [this](const Command& command, CommandWaiter& waiter) {
+                           SubmitPastGate(command, Route::kForwardable, waiter);
+                         }}};
   EntryClock entry_clock_{
       {.context = context_,
        .raft = state_,

@@ -19,9 +19,6 @@ class EtcdDriverTest : public testing::Test {
   TestReplica& follower() { return cluster_.node(leader().id().value % 2 + 1); }
   const ReplicaState& state() { return leader().machine().state(); }
 
-  void RaiseLevel() {
-    Execute(cluster_, leader(), {.operations = EncodeClusterLevel(kLevelOfWideGroups)});
-  }
   etcd::TxnResult Apply(const etcd::Command& command) {
     return ExecuteEtcd(cluster_, leader(), command);
   }
@@ -69,11 +66,9 @@ class EtcdDriverTest : public testing::Test {
   Client client_;
 };
 
-TEST_F(EtcdDriverTest, DeletesALargeRangeInOneRevisionOnceAllMembersSupportIt) {
+TEST_F(EtcdDriverTest, DeletesALargeRangeInOneRevision) {
   PutLeasedKeys(kManyKeys);
   const std::uint64_t before = state().etcd.revision;
-  EXPECT_EQ(Apply(TxnWith({kDeleteAll})).error, etcd::TxnError::kTooManyKeys);
-  RaiseLevel();
   const etcd::TxnResult result = ExecuteEtcd(cluster_, follower(), TxnWith({kDeleteAll}));
   ASSERT_EQ(result.error, etcd::TxnError::kNone);
   EXPECT_EQ(result.operations.at(0).deleted, kManyKeys);
@@ -97,7 +92,6 @@ TEST_F(EtcdDriverTest, DeletesALargeRangeInOneRevisionOnceAllMembersSupportIt) {
 }
 
 TEST_F(EtcdDriverTest, RevokesALargeLeaseInOneRevision) {
-  RaiseLevel();
   PutLeasedKeys(kManyKeys / 2);
   const std::uint64_t before = state().etcd.revision;
   EXPECT_EQ(Apply(etcd::Revoke{.lease = kLease}).error, etcd::TxnError::kNone);
@@ -106,7 +100,6 @@ TEST_F(EtcdDriverTest, RevokesALargeLeaseInOneRevision) {
 }
 
 TEST_F(EtcdDriverTest, AppliesAPutThatSharesItsEntryWithALargeWrite) {
-  RaiseLevel();
   client_.Put(leader(), "large", std::string(150'000, 'v'));
   EXPECT_EQ(Apply(TxnWith({etcd::Put{.key = "key"}})).error, etcd::TxnError::kNone);
 }
@@ -150,17 +143,11 @@ TEST_F(EtcdDriverTest, ALeaderThatStopsAnswersAForwardedRenewal) {
 }
 
 TEST_F(EtcdDriverTest, WritersDoNotQueueBehindExpiringLeases) {
-  RaiseLevel();
   EXPECT_LE(WriteWhileLeasesExpire(3'000), 2u);
   EXPECT_LT(state().index.value, 150u) << "revocations share entries";
 }
 
-TEST_F(EtcdDriverTest, WritersDoNotQueueBehindExpiringLeasesDuringAnUpgrade) {
-  EXPECT_LE(WriteWhileLeasesExpire(300), 3u);
-}
-
 TEST_F(EtcdDriverTest, AnExpiryDoesNotEndANewLeaseWithTheSameId) {
-  RaiseLevel();
   Apply(etcd::Grant{.lease = kLease, .seconds = 1});
   follower().disk_is_stuck = true;
   Submit(etcd::Revoke{.lease = kLease});
@@ -174,10 +161,7 @@ TEST_F(EtcdDriverTest, AnExpiryDoesNotEndANewLeaseWithTheSameId) {
 
 class LeaseAcrossLeaders : public EtcdDriverTest {
  protected:
-  void GrantAt(std::uint64_t level) {
-    Execute(cluster_, leader(), {.operations = EncodeClusterLevel(level)});
-    Apply(etcd::Grant{.lease = kLease, .seconds = 4});
-  }
+  void Grant() { Apply(etcd::Grant{.lease = kLease, .seconds = 4}); }
   void HandOver() {
     TestReplica& next = follower();
     leader().driver().TransferLeadership(next.id());
@@ -201,13 +185,13 @@ class LeaseAcrossLeaders : public EtcdDriverTest {
 };
 
 TEST_F(LeaseAcrossLeaders, EndsThoughEveryTermIsShort) {
-  GrantAt(kLevelOfLeaseAges);
+  Grant();
   const int terms = CountTerms([this] { HandOver(); });
   EXPECT_TRUE(terms >= 8 && terms <= 12) << terms;
 }
 
 TEST_F(LeaseAcrossLeaders, EndsThoughAllMembersKeepRestartingAndOutagesDoNotCount) {
-  GrantAt(kLevelOfLeaseAges);
+  Grant();
   const int terms = CountTerms([this] {
     for (std::uint64_t id = 1; id <= 2; ++id) {
       cluster_.node(id).machine().engine().Flush().value();
@@ -221,7 +205,7 @@ TEST_F(LeaseAcrossLeaders, EndsThoughAllMembersKeepRestartingAndOutagesDoNotCoun
 }
 
 TEST_F(LeaseAcrossLeaders, GetsItsFullTimeAfterARenewalWhichIsLoggedOnce) {
-  GrantAt(kLevelOfLeaseAges);
+  Grant();
   HandOver();
   cluster_.Steps(300);
   ASSERT_TRUE(Ask(true).exists);
@@ -236,7 +220,7 @@ TEST_F(LeaseAcrossLeaders, GetsItsFullTimeAfterARenewalWhichIsLoggedOnce) {
 }
 
 TEST_F(LeaseAcrossLeaders, KeepsARenewalThatIsOnlyInTheTables) {
-  GrantAt(kLevelOfLeaseAges);
+  Grant();
   HandOver();
   cluster_.Steps(300);
   ASSERT_TRUE(Ask(true).exists);
@@ -252,7 +236,7 @@ TEST_F(LeaseAcrossLeaders, KeepsARenewalThatIsOnlyInTheTables) {
 }
 
 TEST_F(LeaseAcrossLeaders, IsNotRevokedByALeaderThatHasYetToApplyItsRenewal) {
-  GrantAt(kLevelOfLeaseAges);
+  Grant();
   HandOver();
   cluster_.Steps(370);
   follower().apply_idle = 100;
@@ -261,18 +245,6 @@ TEST_F(LeaseAcrossLeaders, IsNotRevokedByALeaderThatHasYetToApplyItsRenewal) {
   cluster_.Steps(150);
   leader().apply_idle = 0;
   EXPECT_GE(Ask(false).remaining_seconds, 3u);
-}
-
-TEST_F(LeaseAcrossLeaders, NeedsNoNewCommandInATermThatBeganDuringAnUpgrade) {
-  GrantAt(kLevelOfLeaseAges - 1);
-  HandOver();
-  cluster_.Steps(20);
-  const LogIndex before = state().index;
-  cluster_.Steps(200);
-  ASSERT_TRUE(Ask(true).exists);
-  Execute(cluster_, leader(), {.operations = EncodeClusterLevel(kLevelOfLeaseAges)});
-  cluster_.Steps(100);
-  EXPECT_EQ(state().index, before.Next());
 }
 
 }  // namespace

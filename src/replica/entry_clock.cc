@@ -13,24 +13,10 @@ constexpr std::chrono::seconds kMarkRetryDelay{5};
 
 }  // namespace
 
-std::optional<LeaderTime> EntryClock::ReadForGroup() {
-  if (setup_.applier.cluster_level() < kLevelOfStamps) {
-    return std::nullopt;
-  }
+LeaderTime EntryClock::ReadForGroup() {
   const Stamp now = stamper_.Next();
   read_era_ = now.era;
   return LeaderTime{.time = now.time, .has_stepped = read_era_ != appended_era_};
-}
-
-std::optional<Term> EntryClock::LiveSince() const {
-  if (!has_archive() || setup_.applier.state().stamp.era != 0) {
-    return std::nullopt;
-  }
-  if (IsCurrent()) {
-    return Term{};
-  }
-  return setup_.raft.role == RaftRole::kLeader ? std::optional(setup_.raft.hard.term)
-                                               : std::nullopt;
 }
 
 bool EntryClock::IsCurrent() const {
@@ -39,8 +25,7 @@ bool EntryClock::IsCurrent() const {
 
 bool EntryClock::LacksStampSinceStart() const {
   const Stamp& last = setup_.applier.state().stamp;
-  return setup_.applier.cluster_level() >= kLevelOfStamps &&
-         (last.era == 0 || last == stamp_at_start_);
+  return last.era == 0 || last == stamp_at_start_;
 }
 
 std::chrono::milliseconds EntryClock::BehindFor() const {

@@ -40,14 +40,10 @@ class EntryClock {
   };
   explicit EntryClock(Setup setup) : setup_(std::move(setup)) {}
 
-  // For the leader's next group. Empty while a member may run a release without stamps.
-  std::optional<LeaderTime> ReadForGroup();
+  // For the leader's next group.
+  LeaderTime ReadForGroup();
   // Call if that group was appended.
   void NoteAppended() { appended_era_ = read_era_; }
-
-  // Entries from this term on are applied as they are committed, so the local time can stand in
-  // for a missing stamp. Empty if that is unknown or not needed.
-  std::optional<Term> LiveSince() const;
 
   // Submits a time mark.
   void Mark(CommandCallback reply);

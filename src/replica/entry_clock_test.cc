@@ -60,25 +60,6 @@ TEST_F(EntryClockTest, AMemberThatWasAwayArchivesTheLeadersTimes) {
   EXPECT_EQ(Restored(away, meanwhile), "meanwhile");
 }
 
-TEST_F(EntryClockTest, WithoutStampsOnlyTheTimesOfAMembersPresenceCanBeRestored) {
-  TestReplica& away = follower();
-  const UnixTime before = Set("before");
-  Set("last");
-  world.isolated = {away.host()};
-  const UnixTime meanwhile = Set("meanwhile");
-  Set("after");
-  StepFor(1s);
-  world.isolated.clear();
-  StepFor(3s);
-  const UnixTime back = Set("back");
-  Set("end");
-  StepFor(2s);
-  EXPECT_EQ(StampAt(leader()), Stamp{});
-  EXPECT_EQ(Restored(away, before), "before");
-  EXPECT_EQ(Restored(away, meanwhile), "refused");
-  EXPECT_EQ(Restored(away, back), "back");
-}
-
 TEST_F(EntryClockTest, AnIdleMemberMarksTimeUnlessItIsCutOff) {
   RaiseLevel();
   TestReplica& cut_off = follower();

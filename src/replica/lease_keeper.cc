@@ -66,7 +66,7 @@ bool LeaseKeeper::TakeOver() {
   if (!has_taken_over_ && setup_.applier.state().index.Next() >= term_start_) {
     has_taken_over_ = true;
     AdvanceClock();
-    lessor().BeginToLead(setup_.applier.cluster_level() >= kLevelOfLeaseAges);
+    lessor().BeginToLead();
   }
   return has_taken_over_;
 }
@@ -149,15 +149,14 @@ void LeaseKeeper::Turn(bool is_disk_full) {
 }
 
 // The next batch is proposed when the last one is applied, so a writer never queues behind more
-// than one entry of revocations. Without wide groups each revocation needs an entry of its own.
+// than one entry of revocations.
 // Revocations that wait for the archive's store leave their batch, so other leases still expire.
 void LeaseKeeper::RevokeExpired() {
   if (!batch_.empty()) {
     return;
   }
-  const bool is_wide = setup_.applier.allows_wide_groups();
-  for (const std::uint64_t lease : lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
-    const std::uint64_t sequence = is_wide ? FirstRevisionAfter(setup_.applier.state()) - 1 : 0;
+  for (const std::uint64_t lease : lessor().TakeExpired(kRevokedAtOnce)) {
+    const std::uint64_t sequence = FirstRevisionAfter(setup_.applier.state()) - 1;
     if (!revoking_.insert(lease).second) {
       continue;
     }

@@ -57,10 +57,6 @@ LoanReply LoanKeeper::Judge(NodeId from, const FetchRequest& request) {
   if (loans == nullptr) {
     return {kRefused, "it has no archive; give all members the same archive URL"};
   }
-  // An earlier release would collect lent tables, and would count a borrower as a copy.
-  if (setup_.applier.cluster_level() < kLevelOfLoans) {
-    return {kRefused, "a member may run an earlier release; finish the upgrade"};
-  }
   const VoterCopies copies{.voters = setup_.applier.state().membership.voters,
                            .borrowers = Borrowers(),
                            .helps_to_commit = [this](NodeId id) {

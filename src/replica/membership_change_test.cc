@@ -19,9 +19,6 @@ class Replacement : public testing::Test {
     cluster.ExpectSame(4);
     cluster.world.Steps(30);
   }
-  void RaiseLevel() {
-    Execute(cluster.world, leader, {.operations = EncodeClusterLevel(kLevelOfJointChanges)});
-  }
   static MembershipRequest Replace(NodeId voter) {
     return {
         .kind = MembershipRequest::Kind::kPromote, .node = {4}, .member = {}, .replaces = voter};
@@ -33,8 +30,6 @@ class Replacement : public testing::Test {
 };
 
 TEST_F(Replacement, SwapsALostVoterInOneStep) {
-  EXPECT_NE(cluster.Change(Replace(old.id())).reason.find("older release"), std::string::npos);
-  RaiseLevel();
   old.Stop();
   cluster.world.Steps(100);
   EXPECT_EQ(cluster.Change(Replace({9})).status, CommandStatus::kRefused);
@@ -48,7 +43,6 @@ TEST_F(Replacement, SwapsALostVoterInOneStep) {
 }
 
 TEST_F(Replacement, IsCompletedByTheNextLeader) {
-  RaiseLevel();
   leader.driver().ChangeMembership(Replace(old.id()), [](const MembershipReply&) {});
   ASSERT_TRUE(
       cluster.world.StepUntil([&] { return leader.machine().state().membership.is_joint(); }));

@@ -143,16 +143,9 @@ CheckedChange CheckReplacement(NodeId node, NodeId old, const ClusterView& view)
     return Refuse(node,
                   NodeLabel(old) + " is not a voter, so " + NodeLabel(node) + " cannot replace it");
   }
-  const std::string two_steps =
-      "promote " + NodeLabel(node) + " and remove " + NodeLabel(old) + " separately";
   if (membership.IsSoleVoter(old)) {
-    return Refuse(node, NodeLabel(old) + " is the only voter: " + two_steps);
-  }
-  if (view.cluster_level < kLevelOfJointChanges) {
-    return Refuse(node,
-                  "a member that is down or runs an older release may not support replacing a "
-                  "voter in one step: start or upgrade it, or " +
-                      two_steps);
+    return Refuse(node, NodeLabel(old) + " is the only voter: promote " + NodeLabel(node) +
+                            " and remove " + NodeLabel(old) + " separately");
   }
   if (old == view.self) {
     return MembershipReply{.status = CommandStatus::kNotLeader, .node = node};
@@ -261,9 +254,6 @@ CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
   if (addresses.empty()) {
     return Refuse(node, "peer URLs must be http(s)://host:port or unix(s)://path",
                   MembershipError::kBadUrls);
-  }
-  if (view.cluster_level < kLevelOfPeerUrls) {
-    return Refuse(node, "a member may not support peer URLs: start or upgrade it");
   }
   for (const auto& [id, other] : view.state.members) {
     if (id != node && IsAtAnyOf(other, urls) && (!runs_there || other.is_unstarted())) {

@@ -24,7 +24,6 @@ struct ClusterView {
   NodeId self;
   LogIndex commit;
   const std::vector<PeerProgress>& peers;
-  std::uint64_t cluster_level = 0;
   LogIndex caught_up_at{};   // A learner is promoted once it has written and applied this entry.
   bool is_term_new = false;  // Running members may not have answered this leader yet.
   std::set<NodeId> borrowers{};  // They read tables from another member's archive.

@@ -30,13 +30,9 @@ class MembershipRulesTest : public testing::Test {
 
   std::variant<MembershipChange, MembershipReply> Ask(MembershipRequest::Kind kind, NodeId node,
                                                       const Member& member = {}) {
-    return CheckMembershipChange({.kind = kind, .node = node, .member = member},
-                                 {.state = state_,
-                                  .self = {1},
-                                  .commit = {10},
-                                  .peers = peers_,
-                                  .cluster_level = kClusterLevel,
-                                  .borrowers = borrowers_});
+    return CheckMembershipChange(
+        {.kind = kind, .node = node, .member = member},
+        {.state = state_, .self = {1}, .commit = {10}, .peers = peers_, .borrowers = borrowers_});
   }
   std::string ReasonAgainst(MembershipRequest::Kind kind, NodeId node, const Member& member = {}) {
     const auto checked = Ask(kind, node, member);

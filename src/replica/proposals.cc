@@ -18,12 +18,12 @@ constexpr std::uint64_t kDelayedBytesMax = std::uint64_t{256} << 10;
 
 // An upper bound. A command that may delete many keys gets its own entry, so its limit is constant.
 // Revocations can share a wide group: one that does not fit is retried as a whole.
-std::uint64_t OperationsOf(const Command& command, bool is_wide) {
+std::uint64_t OperationsOf(const Command& command) {
   if (command.kind == Command::Kind::kCloseSession) {
     return SessionTable::kResultsMax + 1;
   }
   if (command.kind == Command::Kind::kEtcd && etcd::MayDeleteMany(command.operations) &&
-      !(is_wide && etcd::IsRevoke(command.operations))) {
+      !etcd::IsRevoke(command.operations)) {
     return kGroupOperationsMax;
   }
   // Up to three operations record the result and the changes. A large command has more rows of
@@ -63,8 +63,7 @@ bool Proposals::IsGroupDue() {
   return pacer_.IsBatchDue(proposed_.size(), is_large ? BatchSize::kLarge : BatchSize::kSmall);
 }
 
-std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now,
-                                  std::optional<ClusterTime> time) {
+std::string Proposals::BuildGroup(std::optional<LeaderTime> now, std::optional<ClusterTime> time) {
   GroupBuilder group({.proposal = config_.boot + ++groups_,
                       .elapsed_ms = std::min(elapsed_ms_, kElapsedMax),
                       .proposed_at = now,
@@ -77,14 +76,14 @@ std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now
     const Waiting& next = queue.front();
     // A wide commit counts as more than a whole entry, so that no other command shares its group.
     const bool is_wide_commit = IsWideCommit(next.command);
-    operations += is_wide_commit ? kGroupOperationsMax + 1 : OperationsOf(next.command, allow_wide);
+    operations += is_wide_commit ? kGroupOperationsMax + 1 : OperationsOf(next.command);
     const bool is_full =
         bytes + next.bytes > config_.group_bytes_max || operations > kGroupOperationsMax;
     if (is_full && !group_.empty()) {
       break;
     }
     bytes += GroupBuilder::BytesOf(next.command);
-    if (is_wide_commit || (allow_wide && next.command.kind == Command::Kind::kEtcd)) {
+    if (is_wide_commit || next.command.kind == Command::Kind::kEtcd) {
       group.MakeWide();
     }
     waiting_bytes_ -= next.bytes;

@@ -36,9 +36,9 @@ class Proposals {
   bool IsGroupDue();
   void Tick(std::uint64_t elapsed_ms) { elapsed_ms_ += elapsed_ms; }
 
-  // Dequeues the commands that fit into one entry and encodes them. `allow_wide`: every member can
-  // apply wide groups (GroupHeader::is_wide). Call OnProposed next, with Raft's verdict.
-  std::string BuildGroup(bool allow_wide, std::optional<LeaderTime> now = std::nullopt,
+  // Dequeues the commands that fit into one entry and encodes them. Call OnProposed next, with
+  // Raft's verdict.
+  std::string BuildGroup(std::optional<LeaderTime> now = std::nullopt,
                          std::optional<ClusterTime> time = std::nullopt);
   void OnProposed(ProposalStatus status);
   // Call after applying any entry.

@@ -26,7 +26,7 @@ class ProposalsTest : public testing::Test, public CommandWaiter {
     if (!proposals_.IsGroupDue()) {
       return 0;
     }
-    const std::string bytes = proposals_.BuildGroup(false);
+    const std::string bytes = proposals_.BuildGroup();
     std::vector<Command> commands;
     const GroupHeader header = DecodeGroup(bytes, commands).value();
     const std::size_t count = commands.size();
@@ -97,7 +97,7 @@ TEST_F(ProposalsTest, LoneCommandAfterABurstDoesNotWait) {
 
 TEST_F(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
   Add(2);
-  proposals_.BuildGroup(false);
+  proposals_.BuildGroup();
   proposals_.OnProposed(ProposalStatus::kThrottled);
   EXPECT_EQ(answered_, 0);
   EXPECT_FALSE(proposals_.IsGroupDue());
@@ -131,7 +131,7 @@ TEST_F(ProposalsTest, LargeCommandsAlternateWithSmallOnes) {
   EXPECT_EQ(refused, 2);
   std::string order;
   for (int i = 0; i < 4; ++i) {
-    order += proposals.BuildGroup(false).size() > 1'000 ? 'L' : 's';
+    order += proposals.BuildGroup().size() > 1'000 ? 'L' : 's';
     proposals.OnProposed(ProposalStatus::kAppended);
   }
   EXPECT_EQ(order, "LsLL");
@@ -146,7 +146,7 @@ TEST_F(ProposalsTest, CommandsThatNeedAnEntryEachAreNotSpacedOnALongRoundTrip) {
   }
   int groups = 0;
   for (; proposals.IsGroupDue(); ++groups) {
-    proposals.BuildGroup(false);
+    proposals.BuildGroup();
     proposals.OnProposed(ProposalStatus::kAppended);
   }
   EXPECT_EQ(groups, 5) << "as many as on loopback";
@@ -163,7 +163,7 @@ TEST_F(ProposalsTest, GroupHasNoSpareCapacity) {
       }
     }
   }
-  const std::string group = proposals_.BuildGroup(true);
+  const std::string group = proposals_.BuildGroup();
   EXPECT_EQ(proposals_.waiting_bytes(), 0U);
   EXPECT_LT(group.capacity(), group.size() + 16);
 }

@@ -338,6 +338,10 @@ void Replica::TransferLeadership(NodeId to) {
   Enqueue([this, to] { driver_->TransferLeadership(to); });
 }
 
+void Replica::AllowNewestLevel() {
+  Enqueue([this] { driver_->AllowNewestLevel(); });
+}
+
 void Replica::Receive(NodeId from, PeerMessageKind kind, std::string bytes) {
   {
     MutexLock lock(mutex_);

@@ -105,6 +105,9 @@ class Replica final : private DriverHost {
                         const std::function<void(const MembershipReply&)>& reply);
   // 0 picks the most up-to-date voter. Poll Status for the result.
   void TransferLeadership(NodeId to);
+  // Raises the level to kClusterLevel, which every member has just been seen to support. Poll
+  // cluster_level for the result.
+  void AllowNewestLevel();
   // Queues a peer's message, or drops it if the queue is full.
   void Receive(NodeId from, PeerMessageKind kind, std::string bytes);
   void MessagesLost(NodeId peer);

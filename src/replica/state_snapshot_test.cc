@@ -26,24 +26,21 @@ TEST(StateSnapshot, LaggingNodeReceivesASnapshot) {
             1);
 }
 
-TEST(StateSnapshot, HasBlobFilesOnlyAtTheLevelThatAllowsThem) {
-  for (const std::uint64_t level : {kLevelOfAuthors, kLevelOfBlobFiles}) {
-    ElectedCluster cluster(3);
-    Execute(cluster.world, cluster.leader(), {.operations = EncodeClusterLevel(level)});
-    TestReplica& away = cluster.world.node(cluster.leader().id().value % 3 + 1);
-    away.LosePower(cluster.world.random());
-    const auto stores = away.Listing();
-    cluster.Fill(100, 6000, "new");
-    away.Start();
-    cluster.ExpectSame(away.id().value);
-    EXPECT_NE(away.Listing(), stores);
-    away.LosePower(cluster.world.random());
-    away.Start();
-    cluster.ExpectSame(away.id().value);
-    away.machine().shared_engine()->CompactRange({}).value();
-    EXPECT_EQ(away.machine().shared_engine()->BlobFiles().empty(), level < kLevelOfBlobFiles);
-    away.machine().shared_engine()->Verify().value();
-  }
+TEST(StateSnapshot, HasBlobFiles) {
+  ElectedCluster cluster(3);
+  TestReplica& away = cluster.world.node(cluster.leader().id().value % 3 + 1);
+  away.LosePower(cluster.world.random());
+  const auto stores = away.Listing();
+  cluster.Fill(100, 6000, "new");
+  away.Start();
+  cluster.ExpectSame(away.id().value);
+  EXPECT_NE(away.Listing(), stores);
+  away.LosePower(cluster.world.random());
+  away.Start();
+  cluster.ExpectSame(away.id().value);
+  away.machine().shared_engine()->CompactRange({}).value();
+  EXPECT_FALSE(away.machine().shared_engine()->BlobFiles().empty());
+  away.machine().shared_engine()->Verify().value();
 }
 
 TEST(StateSnapshot, ReadersKeepUsingTheOldStore) {

@@ -190,12 +190,8 @@ TEST_F(WideGroupTest, TheFeedHasEachChangeOnceInPagesOfTheUsualSize) {
 
 class WideClusterTest : public testing::Test, public ElectedCluster {
  protected:
-  WideClusterTest() : ElectedCluster(3) {}
+  WideClusterTest() : ElectedCluster(3) { world.Steps(100); }
 
-  void RaiseLevel(std::uint64_t level = kLevelOfWideCommits) {
-    Execute(world, first_, {.operations = EncodeClusterLevel(level)});
-    world.Steps(100);
-  }
   std::optional<CommandReply>& Submit(TestReplica& node, const Command& command) {
     std::optional<CommandReply>& reply = replies_->emplace_back();
     node.Submit(command, true,
@@ -213,23 +209,8 @@ class WideClusterTest : public testing::Test, public ElectedCluster {
       std::make_shared<std::deque<std::optional<CommandReply>>>();
 };
 
-TEST_F(WideClusterTest, NeedsItsLevel) {
-  RaiseLevel(kLevelOfWideCommits - 1);
-  const std::string commit = CommitOfPuts(60'001);
-  EXPECT_EQ(Await(Submit(first_, AsCommit(commit))).status, CommandStatus::kRefused);
-  const std::string write = WriteOfPuts(30'001);
-  EXPECT_EQ(Await(Submit(follower_, WriteOf(write))).status, CommandStatus::kRefused);
-  // A sender may have applied the level before the leader.
-  std::optional<CommandReply> forwarded;
-  first_.driver().Submit(AsCommit(commit), Driver::Route::kForwarded,
-                         NewWaiter([&](const CommandReply& reply) { forwarded = reply; }));
-  EXPECT_EQ(Await(forwarded).status, CommandStatus::kOverloaded);
-  EXPECT_EQ(Await(Submit(follower_, AsCommit(CommitOfPuts(60'000)))).status, CommandStatus::kDone);
-}
-
 // A follower answers an etcd command once it has applied the entry that its revision identifies.
 TEST_F(WideClusterTest, HasItsOwnEntryBetweenCommandsOfEtcd) {
-  RaiseLevel();
   const std::string txn = etcd::Encode(TxnWith({etcd::Put{.key = "e", .value = "1"}}));
   const Command put{.kind = Command::Kind::kEtcd, .operations = txn};
   const std::string write = WriteOfPuts(70'000);  // Small enough in bytes to share an entry.
@@ -251,7 +232,6 @@ TEST_F(WideClusterTest, HasItsOwnEntryBetweenCommandsOfEtcd) {
 }
 
 TEST_F(WideClusterTest, IsWholeOrAbsentAfterPowerLossesAndAppliesOnce) {
-  RaiseLevel();
   const std::uint64_t session =
       Execute(world, first_, {.kind = Command::Kind::kOpenSession}).revision;
   constexpr std::uint64_t kPuts = 70'000;
@@ -281,7 +261,6 @@ TEST_F(WideClusterTest, IsWholeOrAbsentAfterPowerLossesAndAppliesOnce) {
 }
 
 TEST_F(WideClusterTest, ABackupAndASnapshotKeepRevisionsThatHaveRunAhead) {
-  RaiseLevel();
   follower_.Stop();
   first_.driver().PeerUnreachable(follower_.id());
   const std::uint64_t last = Execute(world, first_, AsCommit(CommitOfPuts(kMany))).revision;
@@ -310,7 +289,6 @@ TEST_F(WideClusterTest, ABackupAndASnapshotKeepRevisionsThatHaveRunAhead) {
 }
 
 TEST_F(WideClusterTest, GivesAMemberTimeToApplyButNotForEver) {
-  RaiseLevel();
   Execute(world, first_, AsCommit(CommitOfPuts(60'001, std::string(100, 'v'))));
   ASSERT_TRUE(CatchesUp(follower_.id().value));
   follower_.apply_idle = 100;

@@ -50,7 +50,6 @@ void HealthMonitor::Poll() {
   }
   on_status_(status);
   runtime_.status_watch.Poll();
-  runtime_.level.MaybeRaiseInBackground();
   runtime_.key_mark.MaybeShareInBackground();
   runtime_.idle_tokens.MaybeNoteInBackground();
 }

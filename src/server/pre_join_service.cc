@@ -41,6 +41,7 @@ v1::GetStatusResponse StatusWhileWaiting(const WaitingNode::State& node) {
     status.add_awaited_addresses(address);
   }
   status.set_version(FIRN_VERSION);
+  status.set_supported_level(kClusterLevel);
   status.set_failure("not in a cluster yet: " + node.why);
   v1::Bootstrap& bootstrap = *status.mutable_bootstrap();
   bootstrap.set_list_hash(node.reply.settings_hash);

@@ -63,6 +63,7 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kStepDownTimeout{2'000};
 constexpr milliseconds kMemberRowTimeout{3'000};
+constexpr milliseconds kLevelTimeout{3'000};
 constexpr milliseconds kPollInterval{5};
 // Grace period for clients to read the last responses and notice the shutdown.
 constexpr milliseconds kShutdownGrace{250};
@@ -105,6 +106,7 @@ class RunningServer final : public Server {
     options.tls = certificates_.for_clients();
     return options;
   }
+  void AwaitNewestLevel();
   void AwaitMemberRow();
   void OnProgress(const cluster::Progress& progress);
   void OnRemoved();
@@ -210,6 +212,7 @@ Result<void> RunningServer::Open() {
   FIRN_TRY(StartFirn(std::move(ports.client)));
   StartMonitors();
   FIRN_TRY(membership_->Start(runtime_->proofs));
+  AwaitNewestLevel();
   FIRN_TRY(StartEtcd(std::move(ports.etcd)));
   if (start_kind() != cluster::StartKind::kRestarted && cluster_.uses_peer_urls() && etcd_) {
     AwaitMemberRow();
@@ -425,11 +428,6 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                         .availability = availability_,
                         .measured = measured_,
                         .directory = config_.data};
-  const auto probe = [this](const MemberStatus& member) -> Result<std::uint64_t> {
-    FIRN_TRY_ASSIGN(const cluster::PeerReply view,
-                    membership_->Probe(member, /*needs_summary=*/false));
-    return view.supported_level;
-  };
   const bool has_peer_ca = !config_.peer_tls.authority.empty();
   runtime_ = std::make_unique<ApiRuntime>(
       node, ApiRuntime::Options{.worker_threads = WorkerThreadsOf(config_),
@@ -440,8 +438,6 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                            .refuses_endless_tokens = config_.refuses_endless_tokens,
                                            .acts_as_etcd = config_.acts_as_etcd,
                                            .has_peer_ca = has_peer_ca},
-                                .serves_etcd = cluster_.serves_etcd,
-                                .probe_level = probe,
                                 .has_archive = archive_ != nullptr,
                                 .on_key_mark = [this] { membership_->runner().NoteKeyMark(); }});
 }
@@ -527,6 +523,19 @@ Result<void> RunningServer::StartEtcd(std::unique_ptr<net::ClientListener> liste
   FIRN_TRY(metrics_ports_->Start(etcd_->monitor(), options));
   health_->AddEtcd(*etcd_, events_.on_etcd_ready);
   return {};
+}
+
+// A sole member raises the level at once, and its first call may need that.
+void RunningServer::AwaitNewestLevel() {
+  const auto is_due = [this] {
+    const ReplicaStatus status = replica_->Status();
+    return replica_->cluster_level() < kClusterLevel && status.members.size() == 1 &&
+           !bootstrap_.has_earlier_founder && !status.needs_space && !status.failure &&
+           !events_.is_stopping();
+  };
+  for (milliseconds waited{0}; waited < kLevelTimeout && is_due(); waited += kPollInterval) {
+    scheduler_->Pause(kPollInterval);
+  }
 }
 
 // The etcd API writes a new member's name and client URLs, which its member list shows.

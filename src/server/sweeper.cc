@@ -26,9 +26,7 @@ void Sweeper::Sweep() {
        limit_log_.TakeDueLines(CountsOfAllLimits(), runtime_.clock.Now())) {
     net::Log(net::LogLevel::kWarning, line);
   }
-  if (runtime_.replica.cluster_level() >= kLevelOfPings) {
-    runtime_.peers.Ping();
-  }
+  runtime_.peers.Ping();
 }
 
 }  // namespace firn::server

@@ -419,23 +419,19 @@ TEST_F(Blobs, RepeatedScansOfMoreThanTheCacheHoldsStillUseIt) {
   EXPECT_LT(meter.read(), scanned * 8 / 10);
 }
 
-TEST_F(Blobs, StayInTablesUntilTheyAreAllowedAndMoveWhenCompacted) {
-  const auto engine = Engine::Open({.files = std::make_shared<MemoryFileSystem>(),
-                                    .scheduler = std::make_shared<SteppedScheduler>(1),
-                                    .format_level = kOldestFormat},
-                                   kTestDirectory, options_)
-                          .value();
-  Database database(std::make_unique<internal::DatabaseHandle>(
-      engine, nullptr, internal::DatabaseHandle::OnDestruction::kLeavesOpen));
-  database.Put("a", expected_["a"] = Document(100'000)).value();
-  EXPECT_LT(database.Flush().value().table.size_bytes, 60'000u);
-  database.Put("b", expected_["b"] = Document(1'500'000)).value();
-  database.CompactRange().value();
-  EXPECT_TRUE(database.BlobFiles().empty());
-  engine->for_replica().format().Allow(FormatLevel::kBlobFiles);
-  database.CompactRange().value();
-  EXPECT_LT(database.BlobFiles().at(0).size_bytes, 900'000u);
-  EXPECT_TRUE(ReadAll(*engine).value() == expected_);
+TEST_F(Blobs, ThatAreInTablesMoveWhenCompacted) {
+  test_.set_separates_values(false);
+  Open();
+  test_.Put("a", expected_["a"] = Document(100'000)).value();
+  EXPECT_LT(engine().Flush().value().table.size_bytes, 60'000u);
+  test_.Put("b", expected_["b"] = Document(1'500'000)).value();
+  engine().CompactRange({}).value();
+  EXPECT_TRUE(engine().BlobFiles().empty());
+  test_.set_separates_values(true);
+  Open();
+  engine().CompactRange({}).value();
+  EXPECT_LT(engine().BlobFiles().at(0).size_bytes, 900'000u);
+  EXPECT_TRUE(ReadAll(engine()).value() == expected_);
 }
 
 TEST_F(Blobs, DamageAffectsOneValueAndEndsWhenThatIsReplaced) {

@@ -259,38 +259,6 @@ TEST_P(DenseData, CompactRangeGivesTheSettledSizeAtOnce) {
   ExpectContent();
 }
 
-TEST_P(DenseData, IsNotWrittenBelowItsFormatLevel) {
-  test_.set_format_level(FormatLevel::kBlobFiles);
-  Open();
-  FormatGate& format = test_.engine().core().state.tree.format();
-  Load(GetParam().rows());
-  Rest();
-  ExpectOldFormat();
-  EXPECT_EQ(format.requested(), FormatLevel::kDenseTables);
-  Put(Key(0), "makes garbage");
-  database_.CompactRange().value();
-  Rest();
-  ExpectOldFormat();
-
-  format.Allow(FormatLevel::kDenseTables);
-  Rest();
-  EXPECT_TRUE(MainFile().properties.dense.is_settled);
-  ExpectContent();
-}
-
-TEST_F(Dense, AsksForItsFormatLevelAfterAFlushAtRest) {
-  test_.set_format_level(FormatLevel::kBlobFiles);
-  Open();
-  const FormatGate& format = test_.engine().core().state.tree.format();
-  Write({});
-  meter_.Run(1s);  // At rest, but too briefly for the engine to flush.
-  ASSERT_TRUE(Files().empty());
-  EXPECT_LT(format.requested(), FormatLevel::kDenseTables);
-  database_.Flush().value();
-  Rest();
-  EXPECT_EQ(format.requested(), FormatLevel::kDenseTables);
-}
-
 TEST_P(DenseData, IsConvertedBackByCompactRangeWithLz4) {
   LoadAndSettle();
   options_.compression = kLz4;
@@ -753,7 +721,6 @@ TEST_F(Dense, NoneAndLz4WriteWhatTheyNameInTheOldFormat) {
     database_.CompactRange().value();
     EXPECT_NEAR(static_cast<double>(meter_.space()), static_cast<double>(flushed), 10'000);
     ExpectOldFormat();
-    EXPECT_LT(test_.engine().core().state.tree.format().requested(), FormatLevel::kDenseTables);
   }
 }
 
@@ -987,7 +954,6 @@ class Packed : public Dense {
     Write({.bytes = 700'000});
     database_.CompactRange().value();
   }
-  FormatGate& format() { return test_.engine().core().state.tree.format(); }
   TableMeta table() { return Files().at(0); }
   std::set<Codec> CodecsOf(const TableMeta& file) {
     const auto opened =
@@ -1063,35 +1029,6 @@ TEST(Concurrent, PageEncodersTakeTurnsWithinTheirMemory) {
   EXPECT_EQ(memory.peak_bytes(), PackingMemory::kEncoderBytes);
 }
 
-TEST_F(Packed, ATableThatWasJudgedBelowTheFormatLevelSettlesOnceThatRises) {
-  test_.set_format_level(FormatLevel::kDenseTables);
-  Open();
-  for (std::uint64_t row = 0; row < kReadings; ++row) {
-    Put(ReadingKey(row), "");
-  }
-  database_.Flush().value();
-  Rest();
-  ExpectOldFormat();
-  EXPECT_EQ(format().requested(), FormatLevel::kPackedPages);
-  ExpectNoMoreWork();
-  format().Allow(FormatLevel::kPackedPages);
-  Rest();
-  EXPECT_TRUE(IsPacked(table()));
-}
-
-TEST_F(Packed, ATableThatHasSettledInTheEarlierFormatSettlesAgain) {
-  test_.set_format_level(FormatLevel::kDenseTables);
-  OpenAndCompactWithDocuments();
-  Rest();
-  ExpectNoMoreWork();
-  EXPECT_TRUE(table().properties.dense.is_settled && !IsPacked(table()));
-  EXPECT_EQ(format().requested(), FormatLevel::kPackedPages);
-  format().Allow(FormatLevel::kPackedPages);
-  Rest();
-  EXPECT_TRUE(IsPacked(table()));
-  ExpectContent();
-}
-
 TEST_F(Packed, SmallRecordsThatPhrasesSuitBetterSettleOnlyOnce) {
   Open();
   for (std::uint64_t row = 0; row < 12'000; ++row) {
@@ -1101,27 +1038,6 @@ TEST_F(Packed, SmallRecordsThatPhrasesSuitBetterSettleOnlyOnce) {
   Rest();
   EXPECT_TRUE(HasPages(table()) && !IsPacked(table()));
   ExpectNoMoreWork();
-}
-
-TEST_F(Packed, DocumentsNeitherRequestTheFormatNorSettleAgain) {
-  test_.set_format_level(FormatLevel::kDenseTables);
-  Open();
-  Load({.bytes = 700'000});
-  Rest();
-  EXPECT_LT(format().requested(), FormatLevel::kPackedPages);
-  format().Allow(FormatLevel::kPackedPages);
-  ExpectNoMoreWork();
-}
-
-TEST_F(Packed, ACommandKeepsTheFormatOfADirectoryWithoutRecordedOptions) {
-  for (const FormatLevel level : {FormatLevel::kDenseTables, FormatLevel::kPackedPages}) {
-    test_.set_format_level(level);
-    OpenAndCompactWithDocuments();
-    Close();
-    const SuperSlot last = Superblock::Read(test_.memory(), kTestDirectory).value();
-    Superblock::Open(test_.memory(), kTestDirectory, last).value()->Write(last.durable).value();
-    EXPECT_EQ(AdoptOptions(test_.shared_memory(), kTestDirectory, {}).value().format_level, level);
-  }
 }
 
 TEST_F(Packed, SmallRecordsAndDocumentsShareATable) {

@@ -101,7 +101,7 @@ class TestEngine {
              },
          .merge_operators = merge_operators,
          .holds_reserve = true,
-         .format_level = format_level_,
+         .separates_values = separates_values_,
          .recorded_options = EncodeRecordedOptions(options),
          .always_dense = always_dense_},
         kTestDirectory, options);
@@ -174,7 +174,7 @@ class TestEngine {
 
   // These take effect at the next Open.
   void set_manifest_bytes_max(std::uint64_t bytes) { manifest_bytes_max_ = bytes; }
-  void set_format_level(FormatLevel level) { format_level_ = level; }
+  void set_separates_values(bool separates) { separates_values_ = separates; }
   void set_always_dense(bool always_dense) { always_dense_ = always_dense; }
   void set_retention(std::function<Result<Retention>(const AppliedPoint&)> retention) {
     retention_ = std::move(retention);
@@ -237,7 +237,7 @@ class TestEngine {
 
   std::uint64_t seed_;
   std::uint64_t manifest_bytes_max_ = VersionSet::kRollOverBytes;
-  FormatLevel format_level_ = kNewestFormat;
+  bool separates_values_ = true;
   bool always_dense_ = false;
   std::shared_ptr<DenseFileCounts> dense_files_ = std::make_shared<DenseFileCounts>();
   std::function<Result<Retention>(const AppliedPoint&)> retention_;

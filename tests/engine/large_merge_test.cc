@@ -74,9 +74,9 @@ TEST_F(LargeMerge, FoldsInACompaction) {
   database_.Verify().value();
 }
 
-// Without blob files, as in a cluster that has a member of an earlier release.
+// Without blob files, as in `firn node`.
 TEST_F(LargeMerge, FoldsAValueThatIsInItsTable) {
-  engine_.set_format_level(FormatLevel::kTables);
+  engine_.set_separates_values(false);
   Open();
   database_.Put("k", large_, {.expire_after = 1h}).value();
   Compact();

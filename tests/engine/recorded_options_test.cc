@@ -66,22 +66,12 @@ TEST(RecordedOptions, AreTheOldOrTheNewOnesAfterAPowerLoss) {
   EXPECT_EQ(AdoptedFrom(test).options.compression, Compression::kNone);
 }
 
-TEST(RecordedOptions, OfRelease050AllowNoNarrowedTables) {
-  TestEngine test;
-  const auto engine = Engine::Open({.files = test.shared_memory(),
-                                    .scheduler = std::make_shared<SteppedScheduler>(1),
-                                    .recorded_options = "compression=lz4\n"},
-                                   kTestDirectory, {})
-                          .value();
-  EXPECT_EQ(AdoptedFrom(test).format_level, FormatLevel::kPackedPages);
-}
-
-TEST(RecordedOptions, AllowNoNewerFormatIfDamagedOrErasedByAnEarlierRelease) {
+TEST(RecordedOptions, AllowNoRewritesAtRestIfDamagedOrErasedByAnEarlierRelease) {
   for (const bool is_damaged : {false, true}) {
     TestEngine test;
     test.Open({}).value();
     test.Close().value();
-    EXPECT_EQ(AdoptedFrom(test).format_level, kNewestFormat);
+    EXPECT_TRUE(AdoptedFrom(test).options.compact_when_idle);
     if (is_damaged) {
       const std::string path = JoinPath(kTestDirectory, kSuperFileName);
       std::string bytes = ReadWholeFile(test.memory(), path).value();
@@ -91,10 +81,9 @@ TEST(RecordedOptions, AllowNoNewerFormatIfDamagedOrErasedByAnEarlierRelease) {
       const SuperSlot last = Superblock::Read(test.memory(), kTestDirectory).value();
       Superblock::Open(test.memory(), kTestDirectory, last).value()->Write(last.durable).value();
     }
-    EXPECT_EQ(AdoptedFrom(test).format_level, FormatLevel::kBlobFiles);
     EXPECT_FALSE(AdoptedFrom(test).options.compact_when_idle);
     test.Open({}).value();
-    EXPECT_EQ(AdoptedFrom(test).format_level, kNewestFormat);
+    EXPECT_TRUE(AdoptedFrom(test).options.compact_when_idle);
   }
 }
 

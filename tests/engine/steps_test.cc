@@ -207,17 +207,7 @@ TEST_F(Steps, ASalvageKeepsOnlyTheOtherKeys) {
   EXPECT_LT(unreadable, kRows / 10);
 }
 
-TEST_F(Steps, WaitForTheirFormat) {
-  test_.set_format_level(FormatLevel::kPackedPages);
-  Fill();
-  Interrupt(3);
-  EXPECT_TRUE(Narrowed().empty());
-  EXPECT_EQ(test_.engine().core().state.tree.format().requested(), FormatLevel::kNarrowedTables);
-  ExpectWhole(test_.engine());
-}
-
-TEST_F(Steps, AreNotNeededToCompactOnATightDisk) {
-  test_.set_format_level(FormatLevel::kPackedPages);
+TEST_F(Steps, CompactOnATightDisk) {
   Fill(std::string(900, '+'));
   test_.engine().CompactRange({}).value();
   for (std::uint64_t row = 0; row < kRows; row += 500) {

@@ -16,12 +16,6 @@ constexpr std::size_t kVotersMax = 5;
 
 }  // namespace
 
-void RaiseClusterLevel(TestReplica& leader, const std::function<void()>& on_reply) {
-  const auto raise = std::make_shared<const std::string>(EncodeClusterLevel(kClusterLevel));
-  leader.replica().Submit({.operations = *raise}, false,
-                          [raise, on_reply](const CommandReply&) { on_reply(); });
-}
-
 void Administrator::FoundCluster(RandomFaults& faults) {
   const std::uint64_t founders = deployment_.founders();
   world_.quorums.founding_voters = deployment_.founding_voters();
@@ -46,7 +40,6 @@ void Administrator::FoundCluster(RandomFaults& faults) {
 }
 
 void Administrator::EnterJointMembership() {
-  needs_level_ = true;
   BeginRemoval(AnyMember());
   AddNewcomer(true, false);
   is_replacement_ = true;
@@ -168,7 +161,7 @@ void Administrator::BeginChange(TestReplica& leader) {
   } else if (random_.OneIn(4) && Unsettled().empty() && world_.damage.CountVictims() == 0) {
     MoveMember();
   } else if (voters < kVotersMax && random_.OneIn(2)) {
-    is_replacement_ = leader.replica().cluster_level() >= kLevelOfJointChanges && random_.OneIn(3);
+    is_replacement_ = random_.OneIn(3);
     if (is_replacement_) {
       BeginRemoval(AnyMember());
     }
@@ -209,10 +202,7 @@ void Administrator::Continue() {
   if (leader == nullptr) {
     return;
   }
-  if (needs_level_ && leader->replica().cluster_level() < kClusterLevel) {
-    request_ = std::make_shared<Request>();
-    RaiseClusterLevel(*leader, [request = request_] { request->is_answered = true; });
-  } else if (leaving_ != nullptr && !is_replacement_) {
+  if (leaving_ != nullptr && !is_replacement_) {
     ContinueRemoval(*leader);
   } else if (newcomer_ != nullptr) {
     ContinueJoining(*leader);

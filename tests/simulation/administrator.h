@@ -13,9 +13,6 @@
 
 namespace firn::simulation {
 
-// One attempt, such as a server makes once all members run this release.
-void RaiseClusterLevel(TestReplica& leader, const std::function<void()>& on_reply);
-
 class Administrator {
  public:
   explicit Administrator(World& world) : world_(world) {}
@@ -63,7 +60,6 @@ class Administrator {
   Machines& machines_ = world_.machines;
   Deployment& deployment_ = machines_.deployment();
   Random& random_ = world_.random;
-  bool needs_level_ = deployment_.uses_peer_urls();
   TestReplica* newcomer_ = nullptr;  // Until it votes.
   TestReplica* leaving_ = nullptr;
   bool needs_promotion_ = false;      // The newcomer does not ask for its vote.

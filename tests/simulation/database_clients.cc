@@ -29,8 +29,8 @@ DatabaseClients::DatabaseClients(DatabaseContext context, std::uint64_t seed, bo
 
 void DatabaseClients::Step(bool is_ending) {
   TestReplica* leader = context_.cluster.now() % 20 == 0 ? context_.cluster.Leader() : nullptr;
-  if (leader != nullptr && leader->replica().cluster_level() < kLevelOfTransactions) {
-    RaiseClusterLevel(*leader, [] {});
+  if (leader != nullptr && leader->replica().cluster_level() < kClusterLevel) {
+    leader->replica().AllowNewestLevel();
   }
   balancer_.Step();
   for (TransactionClient& client : clients_) {

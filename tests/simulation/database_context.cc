@@ -5,7 +5,7 @@ namespace firn::simulation {
 
 TestReplica* DatabaseContext::DrawNode(Random& random) const {
   TestReplica& node = cluster.node(1 + random.Below(cluster.size()));
-  return node.is_up() && node.can_run() && node.replica().cluster_level() >= kLevelOfTransactions
+  return node.is_up() && node.can_run() && node.replica().cluster_level() >= kClusterLevel
              ? &node
              : nullptr;
 }

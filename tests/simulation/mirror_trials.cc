@@ -41,8 +41,8 @@ struct LoneCluster {
 
   TestReplica& node() { return cluster.node(1); }
   void Step() {
-    if (cluster.now() % 20 == 0 && node().replica().cluster_level() < kLevelOfTransactions) {
-      RaiseClusterLevel(node(), [] {});
+    if (cluster.now() % 20 == 0 && node().replica().cluster_level() < kClusterLevel) {
+      node().replica().AllowNewestLevel();
     }
     cluster.Step();
     clocks.Step();

@@ -107,7 +107,7 @@ class RestoreTrial {
         return false;
       }
       if (leader_->replica().cluster_level() < kClusterLevel) {
-        RaiseClusterLevel(*leader_, [] {});
+        leader_->replica().AllowNewestLevel();
         return false;
       }
       return true;

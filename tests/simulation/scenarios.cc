@@ -221,7 +221,7 @@ void EndLeasesWhileLeadersChange(World& world) {
   constexpr int kTermSteps = 50;
   constexpr int kBusyTerms = 6;
   constexpr int kIdleTermsMax = 12;  // Three times the longest lease.
-  RaiseClusterLevel(*world.cluster.Leader(), [] {});
+  world.cluster.Leader()->replica().AllowNewestLevel();
   std::string unrest = "nobody leads";
   for (int term = 0; term <= kBusyTerms || !unrest.empty(); ++term) {
     if (term == kBusyTerms + kIdleTermsMax) {

@@ -33,8 +33,7 @@ void SessionSender::Step() {
       reply_ = std::make_shared<std::optional<CommandReply>>();
       sent_ = context_.cluster.now();
       if (command_.kind == Command::Kind::kOpenSession) {
-        const bool has_offset = node->replica().cluster_level() >= kLevelOfSessionOffsets;
-        command_.tag.sequence = has_offset ? kSessionOffset : 0;
+        command_.tag.sequence = kSessionOffset;
       }
       if (vary_) {
         command_.operations = vary_();

@@ -75,25 +75,13 @@ void Users::Administer() {
   if (node == nullptr) {
     return;
   }
-  if (!is_raised_) {
-    RaiseLevel(*node);
-  } else if (changes_ < kPreparation.size()) {
+  if (changes_ < kPreparation.size()) {
     Change(*node, kPreparation.at(changes_));
   } else {
     Change(
         *node,
         {.kind = has_role_ ? Kind::kRevokeRole : Kind::kGrantRole, .name = kUser, .text = kRole});
   }
-}
-
-void Users::RaiseLevel(TestReplica& node) {
-  const auto operations = std::make_shared<const std::string>(EncodeClusterLevel(kClusterLevel));
-  is_changing_ = true;
-  node.replica().Submit({.operations = *operations}, true,
-                        [this, operations](const CommandReply& reply) {
-                          is_changing_ = false;
-                          is_raised_ = reply.status == CommandStatus::kDone;
-                        });
 }
 
 void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {

@@ -34,7 +34,6 @@ class Users {
   TestReplica* AnyNode();
   // Raises the cluster level, creates users and roles, then toggles the role indefinitely.
   void Administer();
-  void RaiseLevel(TestReplica& node);
   void Change(TestReplica& node, const etcd::ChangeAuth& change);
   void NoteChanged(const etcd::ChangeAuth& change);
   void Write();
@@ -44,7 +43,6 @@ class Users {
   const std::function<void(const std::string&)> violation_;
   bool is_changing_ = false;
   bool is_writing_ = false;
-  bool is_raised_ = false;
   std::size_t changes_ = 0;  // Completed.
   bool has_role_ = true;     // As last acknowledged to the administrator.
   // The change that revoked the role; 0 once a grant has been sent.

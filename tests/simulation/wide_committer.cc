@@ -25,7 +25,7 @@ void WideCommitter::Step(bool is_ending) {
     return;
   }
   TestReplica* node = context_.DrawNode(random_);
-  if (node == nullptr || node->replica().cluster_level() < kLevelOfWideCommits) {
+  if (node == nullptr) {
     return;
   }
   is_waiting_ = true;

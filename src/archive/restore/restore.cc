@@ -46,7 +46,6 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                  .seed = job.environment.seed,
                  .retention = job.environment.retention,
                  .extended = job.environment.extended,
-                 .format_level = job.environment.format_level,
                  .tier = files},
                 directory, base.point);
   FIRN_TRY(replay.WriteTree(tree, base.written_at));

@@ -8,15 +8,6 @@
 #include "base/check.h"
 
 namespace firn {
-namespace {
-
-bool NamesPackedTable(const VersionEdit& tree) {
-  return std::ranges::any_of(tree.added, [](const VersionEdit::Added& added) {
-    return added.table.properties.dense.has_packed_pages;
-  });
-}
-
-}  // namespace
 
 void BaseSchedule::Start(FlushedTree tree, std::shared_ptr<ElapsedTime> time) {
   time_ = std::move(time);
@@ -28,7 +19,6 @@ void BaseSchedule::ContinueRun(SequenceNumber start, const ArchiveBase& base) {
   based_run_ = {.start = start};
   based_.wall_offset =
       DecodeVersionEdit(base.tree).value_or(VersionEdit{}).time.value_or(TimeRecord{}).offset;
-  based_.has_packed_pages = NamesPackedTable(DecodeVersionEdit(base.tree).value_or(VersionEdit{}));
   first_piece_ = base.first_piece;
   unbased_since_.reset();
   // Nothing after the newest base expires, so short-lived processes must write one too.
@@ -72,13 +62,6 @@ void BaseSchedule::ConsiderLastBase() {
   const std::uint64_t left_log_bytes_max = setup_.pace.base_log_bytes / 16;
   wants_last_base_ = tables_.needs_upload() ||
                      backlog_.summary().committed_bytes - based_.log_bytes >= left_log_bytes_max;
-  is_last_tree_unpacked_ = !NamesPackedTable(tree_.version->Snapshot());
-}
-
-// A base may skip compactions, and so the one that has removed the packed pages. Release 0.4.0
-// could then open the directory, but not restore from its archive.
-bool BaseSchedule::LacksConversion() const {
-  return is_last_tree_unpacked_ && (based_.has_packed_pages || captured_.has_packed_pages);
 }
 
 bool BaseSchedule::MayCapture(const LogBacklog::Summary& backlog) const {
@@ -95,8 +78,7 @@ BaseSchedule::Step BaseSchedule::NextStep(bool is_retry) const {
   const Time age = Now() - based_.time;
   const bool is_log_long = log_.pieces_end() >= first_piece_ + pace.pieces_per_flush;
   const bool is_required = backlog.run.number != based_run_.number || !HasServedAll() || is_retry ||
-                           LacksConversion() || age >= pace.collection_interval ||
-                           HasClockStepped();
+                           age >= pace.collection_interval || HasClockStepped();
   const bool shortens_long_log =
       is_log_long && (has_changed() || tree_.last_sequence >= backlog.last_sequence);
   const bool is_change_due =
@@ -122,15 +104,14 @@ CapturedTree BaseSchedule::Capture(const BaseUploader& uploader, bool is_repair)
   FIRN_INVARIANT("I-A2", running_bulk_loads_ == 0, running_bulk_loads_);
   const BacklogMark mark = backlog_.Cut();
   const BasePlanner::Request request{
-      .needs_current_tree = mark.run.number != based_run_.number || tables_.needs_upload() ||
-                            LacksConversion() || tables_.is_borrowing(),
+      .needs_current_tree =
+          mark.run.number != based_run_.number || tables_.needs_upload() || tables_.is_borrowing(),
       .is_uploaded = [&uploader](const std::string& name) { return uploader.IsUploaded(name); },
       .now = Now()};
   BasePlan plan = planner_.Plan(tree_, request);
   const TimeRecord time = time_ != nullptr ? time_->Record() : TimeRecord{};
   plan.tree.time = time.offset != UnixTime{0} ? std::optional(time) : std::nullopt;
-  captured_ = {installs_,   backlog_.summary().committed_bytes, Now(), requests_,
-               time.offset, NamesPackedTable(plan.tree)};
+  captured_ = {installs_, backlog_.summary().committed_bytes, Now(), requests_, time.offset};
   return {.tree = tree_, .plan = std::move(plan), .mark = mark, .is_repair = is_repair};
 }
 

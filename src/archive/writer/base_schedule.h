@@ -52,12 +52,10 @@ class BaseSchedule {
   std::uint64_t RequestBase() { return ++requests_; }
   bool HasServed(std::uint64_t request) const { return based_.requests >= request; }
   bool HasServedAll() const { return HasServed(requests_); }
-  // For Close. Makes a base due if that spares the next machine a long replay, or if the
-  // database was converted back for release 0.4.0.
+  // For Close. Makes a base due if that spares the next machine a long replay.
   void ConsiderLastBase();
   bool IsLastBasePending() const {
-    return ((wants_last_base_ && has_changed()) || LacksConversion() || HasClockStepped()) &&
-           MayCapture();
+    return ((wants_last_base_ && has_changed()) || HasClockStepped()) && MayCapture();
   }
 
   Step NextStep(bool is_retry) const;
@@ -82,12 +80,9 @@ class BaseSchedule {
     Time time{0};
     std::uint64_t requests = 0;
     UnixTime wall_offset{0};
-    // This describes the base, which may have other tables than the engine.
-    bool has_packed_pages = false;
   };
 
   bool MayCapture(const LogBacklog::Summary& backlog) const;
-  bool LacksConversion() const;
   // A restore needs the offset between the stored expiry times and the wall clock.
   bool HasClockStepped() const { return time_ && time_->Read().offset != based_.wall_offset; }
   bool has_changed() const { return installs_ != based_.installs; }
@@ -105,7 +100,6 @@ class BaseSchedule {
   std::uint64_t requests_ = 0;
   int running_bulk_loads_ = 0;
   bool wants_last_base_ = false;
-  bool is_last_tree_unpacked_ = false;  // Close has left a tree without packed pages.
   Progress captured_;
 
   // These describe the newest base.

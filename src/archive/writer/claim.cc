@@ -321,7 +321,6 @@ Result<Shortfall> Claim::Fence(Scheduler& scheduler) {
       return *shortfall;
     }
     FIRN_TRY(handover_.NoteLostRace(fence.number));
-    FIRN_TRY(handover_.Chase(fence));
     scheduler.Pause(attempt * kPausePerAttempt);
   }
   return Outrun(store_);

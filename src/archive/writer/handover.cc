@@ -35,21 +35,6 @@ Result<void> HandoverRequest::NoteLostRace(std::uint64_t piece) {
   return store_.Put(objects_.back(), ContentOf("Another writer asks for this archive.\n"));
 }
 
-// The first chases are short, so that a survey falls into the writer's pause.
-Result<void> HandoverRequest::Chase(PieceHeader lost) {
-  constexpr std::uint64_t kPutsPerRequest = 8;
-  constexpr std::uint64_t kPutsMax = 256;
-  const std::uint64_t last =
-      lost.number + std::min<std::uint64_t>(kPutsPerRequest * objects_.size(), kPutsMax);
-  for (bool has_won = false; !has_won && lost.number < last;) {
-    lost.run = ++lost.number;
-    FIRN_INVARIANT("I-A2", lost.IsOnlySeal(), lost.number);
-    const std::string piece = Encode(lost);
-    FIRN_TRY_ASSIGN(has_won, store_.PutIfAbsent(PieceObject(lost.number), ContentOf(piece)));
-  }
-  return {};
-}
-
 void HandoverRequest::Withdraw() {
   for (const std::string& object : std::exchange(objects_, {})) {
     static_cast<void>(store_.Delete(object));

@@ -28,10 +28,6 @@ class HandoverRequest {
 
   // Another writer has put this piece first. From the second loss on, this asks it to pause.
   Result<void> NoteLostRace(std::uint64_t piece);
-  // Releases up to 0.4.0 ignore requests. So this also tries the numbers after `lost` without
-  // reading anything, which is slightly faster than a writer that syncs its WAL for each piece. It
-  // leaves at most a run without records. Survey the archive again afterwards.
-  Result<void> Chase(PieceHeader lost);
   // Deletes the requests. One that stays has no effect on later writers.
   void Withdraw();
 

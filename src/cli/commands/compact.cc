@@ -123,19 +123,6 @@ Result<CompactionResult> CompactDatabase(const ClientContext& context, Database&
   return level == kAllLevels ? keys.CompactRange() : keys.CompactLevel(level);
 }
 
-void WarnIfStillPacked(const ClientContext& context, const Database& database) {
-  const auto view = internal::DatabaseHandle::Of(database).engine().CurrentViewReference();
-  const auto is_packed = [](const auto& file) {
-    return file->meta().properties.dense.has_packed_pages;
-  };
-  if (std::ranges::any_of(view->version->AllFiles(), is_packed)) {
-    context.Warn(
-        "packed pages remain, which release 0.4.0 cannot read, because the disk lacks room for "
-        "larger tables or a keyspace has its own compression dense: free some space, or open that "
-        "keyspace with compression lz4, and then repeat this command");
-  }
-}
-
 Outcome CompactDirectory(const ClientContext& context, const DirectoryCommand& command,
                          std::uint32_t level, const std::string& compression, bool shows_progress) {
   std::optional<Compression> chosen;
@@ -150,10 +137,6 @@ Outcome CompactDirectory(const ClientContext& context, const DirectoryCommand& c
     const int compacted = command.Has("--level") ? static_cast<int>(level) : kAllLevels;
     FIRN_TRY_ASSIGN(const CompactionResult result,
                     AsReply(CompactDatabase(context, keys, compacted, shows_progress)));
-    if (chosen && *chosen != Compression::kDense && !command.Has("--level") &&
-        !command.Has("--keyspace")) {
-      WarnIfStillPacked(context, keys);
-    }
     return PrintCompaction(context, result);
   });
 }

@@ -32,7 +32,7 @@ Result<void> ServeStdio(const std::shared_ptr<FileSystem>& files, const std::str
                          .scheduler = MakeThreadScheduler(options.background_threads),
                          .seed = EntropySeed(),
                          // The specification reports the sizes of tables, with their values.
-                         .format_level = kOldestFormat},
+                         .separates_values = false},
                         directory, options));
   node::PlainLog log(files, directory);
   node::Node dispatcher;

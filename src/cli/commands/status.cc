@@ -288,19 +288,6 @@ std::string ArchiveText(const v1::Archive& archive) {
   return text;
 }
 
-// The level rises when a write needs it, so a low one is no sign of an unfinished upgrade.
-std::string LevelText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
-  const std::uint64_t level = first.cluster_level().level();
-  const std::string text =
-      "cluster level " + std::to_string(level) + " of " + std::to_string(first.supported_level());
-  const bool is_uniform = std::ranges::all_of(nodes, [&first](const NodeStatus& node) {
-    return node.status && node.status->supported_level() == first.supported_level();
-  });
-  return is_uniform && level < first.supported_level()
-             ? text + ": no upgrade is pending, and the level rises when the data needs it"
-             : text;
-}
-
 // Only a member itself tells whether it archives.
 bool MayHaveStoppedArchiving(const std::vector<NodeStatus>& nodes) {
   const auto is_down = [](const NodeStatus& node) { return !node.status; };
@@ -455,7 +442,8 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
     text += "no member that responds has an archive\n";
   }
   if (first.has_cluster_level()) {
-    text += LevelText(first, nodes) + "\n";
+    text += "cluster level " + std::to_string(first.cluster_level().level()) + " of " +
+            std::to_string(first.supported_level()) + "\n";
   }
   for (const NodeStatus& node : nodes) {
     if (node.status && !node.status->write_problem().empty()) {
@@ -481,8 +469,8 @@ void AddStatusCommand(const ClientRoot& root) {
       "If APPLIED trails COMMIT, the node's store cannot keep up, for example because all\n"
       "memtables wait for a flush. If TERM grows, the leader has changed.\n"
       "\n"
-      "In 'cluster level 2 of 8', the second number is the highest level that the answering\n"
-      "node supports. A new cluster starts at level 0, which needs no action.\n"
+      "In 'cluster level 9 of 10', the second number is the highest level that the answering\n"
+      "node supports. The level rises by itself once every member answers and supports it.\n"
       "\n"
       "Given several endpoints, the command exits with 6 if they belong to different clusters,\n"
       "or if one member runs at two peer addresses.\n");

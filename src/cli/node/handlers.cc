@@ -306,6 +306,8 @@ Options NodeOptions() {
   options.level0_bytes_max = std::uint64_t{40} << 20;
   options.level1_bytes_max = std::uint64_t{400} << 20;
   options.level_ratio = 10;
+  // A compaction keeps the sizes that a flush reports.
+  options.compression = Compression::kLz4;
   options.background_threads = 1;  // The tables must not depend on the number of CPUs.
   options.sync_interval = {};      // SyncerOf syncs what has to last.
   return options;

@@ -63,7 +63,7 @@ class TestingNode {
     Options options = NodeOptions();
     options.wal_append = WalAppend::kWrite;
     Result<std::shared_ptr<Engine>> engine = Engine::Open(
-        {.files = files_, .scheduler = scheduler_, .seed = 1, .format_level = kOldestFormat},
+        {.files = files_, .scheduler = scheduler_, .seed = 1, .separates_values = false},
         kDirectory, options);
     FIRN_CHECK(engine.has_value(), engine ? "" : engine.error().Describe());
     engine_ = *std::move(engine);

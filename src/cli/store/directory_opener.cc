@@ -150,7 +150,6 @@ Result<std::chrono::seconds> DirectoryOpener::ReadKeepChanges() const {
 const DirectoryOpener& DirectoryOpener::ForCompaction(
     std::optional<Compression> compression) const {
   DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
-  opener.compacts_ = true;
   opener.compression_ = compression;
   return opener;
 }
@@ -165,19 +164,6 @@ Result<void> DirectoryOpener::AdoptForWriting(const std::string& directory,
   environment.recorded_options = is_new ? EncodeRecordedOptions({}) : "";
   environment.empties_log = adopted.empties_log;
   options.compression = compression_.value_or(options.compression);
-  // A compaction may introduce dense tables, as in release 0.4.0, but later formats only on
-  // request.
-  const FormatLevel introduced = compression_ == Compression::kDense ? FormatLevel::kPackedPages
-                                 : compacts_                         ? FormatLevel::kDenseTables
-                                                                     : kOldestFormat;
-  const FormatLevel format =
-      std::min(environment.format_level, std::max(adopted.format_level, introduced));
-  if (format > adopted.format_level && !compression_) {
-    Warn(directory +
-         " does not record its program's compression, so this writes dense tables, which end "
-         "rollback to release 0.3.0; --compression lz4 avoids them");
-  }
-  environment.format_level = format;
   if (keep_changes_ != nullptr && command_.Has("--keep-changes")) {
     FIRN_TRY_ASSIGN(options.keep_changes_for, ReadKeepChanges());
   }

@@ -70,7 +70,6 @@ class DirectoryOpener {
   const std::string& url_;
   const KeyFlag key_flag_;
   bool continues_archive_ = true;
-  bool compacts_ = false;
   std::optional<Compression> compression_;
   mutable encryption::OptionalKey key_;  // Once it has been read.
 };

@@ -31,7 +31,7 @@ inline constexpr const char* kNodeProofMetadata = "firn-node-proof-bin";
 // On whose behalf a node makes a request.
 enum class ProofFor : std::uint8_t {
   kItself = 0,
-  kAdministrator = 1,  // The member has verified that an administrator made the request.
+  kAdministrator = 1,  // A member of 0.6.0 at level 0 passes an administrator's request on.
 };
 
 // The signer of a verified request.

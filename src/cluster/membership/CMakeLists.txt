@@ -5,7 +5,7 @@ firn_part(membership
     copy_detector.cc dialler_check.cc founder_election.cc founding_rules.cc founding_state.cc
     initial_cluster.cc initial_members.cc join_file.cc machine_context.cc member_finder.cc
     membership_machine.cc membership_runner.cc place_registrar.cc removal_detector.cc
-    rival_detector.cc standing_files.cc
+    release_check.cc rival_detector.cc standing_files.cc
   USES cluster_member replica takeover replica_node replica_state replica_types net env raft base)
 if(FIRN_TESTS)
   firn_test(membership_test

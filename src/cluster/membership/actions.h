@@ -49,6 +49,8 @@ struct Propose {
 };
 // Starts an election without waiting for the timeout.
 struct Campaign {};
+// Replica::AllowNewestLevel.
+struct AllowNewestLevel {};
 
 // Tells the transport of another address at which a member responds.
 struct Suggest {
@@ -78,10 +80,10 @@ struct Log {
 
 struct Action {
   // The outcome of a Call is a Result<PeerReply>. Progress is a report to the owner.
-  using What =
-      std::variant<Call, Progress, action::OpenPort, action::ClosePeerPort, action::StoreFile,
-                   action::Create, action::ReadBarrier, action::Propose, action::Campaign,
-                   action::Suggest, action::Approve, action::Reply, action::Log>;
+  using What = std::variant<Call, Progress, action::OpenPort, action::ClosePeerPort,
+                            action::StoreFile, action::Create, action::ReadBarrier, action::Propose,
+                            action::Campaign, action::AllowNewestLevel, action::Suggest,
+                            action::Approve, action::Reply, action::Log>;
 
   What what;
   std::uint64_t id = 0;

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "cluster/membership/founding_state.h"
+#include "cluster/membership/release_check.h"
 #include "cluster/membership/rival_detector.h"
 #include "cluster/takeover/origin_file.h"
 #include "net/endpoint.h"
@@ -159,12 +160,27 @@ void Bootstrapper::Probe() {
     }
   }
   replies_.clear();
-  const auto note = [this](std::size_t probe, const Result<PeerReply>& reply) {
+  const auto note = [this, calls](std::size_t probe, const Result<PeerReply>& reply) {
     replies_.push_back(reply);
-    return !initial_ || !initial_->IsDecisive(probe, reply, attempt_);
+    return !(reply && FailIfTooOld(context_, *reply, calls[probe].addresses.front())) &&
+           (!initial_ || !initial_->IsDecisive(probe, reply, attempt_));
   };
-  context_.CallInTurn(
-      {std::move(calls), note, [this] { initial_ ? AssessInitialMembers() : AssessJoinList(); }});
+  context_.CallInTurn({calls, note, [this] { CheckOtherMembers(); }});
+}
+
+// A member of this release has checked the others, but one of 0.6.0 also runs among older ones.
+void Bootstrapper::CheckOtherMembers() {
+  const NextStep assess = [this] { initial_ ? AssessInitialMembers() : AssessJoinList(); };
+  const auto view = std::ranges::find_if(replies_, [](const Result<PeerReply>& reply) {
+    return reply && reply->cluster != 0 && reply->supported_level < kClusterLevel;
+  });
+  if (context_.has_ended()) {
+    return;
+  }
+  if (view == replies_.end()) {
+    return assess();
+  }
+  CheckReleases(context_, {(*view)->cluster, (*view)->node, 0}, (*view)->members, assess);
 }
 
 void Bootstrapper::ProbeLater(const std::string& why) {
@@ -270,11 +286,8 @@ void Bootstrapper::Found(std::map<NodeId, Member> members) {
       self.peer_address.empty()
           ? attempt_.peer_address
           : net::WithDefaultPort(self.peer_address, net::PortOf(attempt_.peer_address));
-  if (!HasStartedMajority(identity.node, members)) {
-    context_.Log(net::LogLevel::kWarning, "the other members begin as learners",
-                 {{"why", "too many of them run an earlier release"},
-                  {"advice", "start them all: each counts toward the quorum once it has joined"}});
-  }
+  context_.progress.has_earlier_founder = std::ranges::any_of(
+      replies_, [](const auto& reply) { return reply && reply->supported_level < kClusterLevel; });
   Create({identity, FoundingState(identity.node, members), settings_.etcd.has_value()},
          StartKind::kFounded);
 }

@@ -41,6 +41,7 @@ class Bootstrapper {
   action::OpenPort ClientPort() const;
 
   void Probe();
+  void CheckOtherMembers();
   void ProbeLater(const std::string& why);
   std::vector<ProbeResult> ProbesOfJoinList() const;
   void AssessJoinList();

@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <set>
 
 #include "base/random.h"
 #include "cluster/membership/initial_cluster.h"
@@ -86,8 +85,8 @@ class FoundingTest : public testing::Test {
       return view;
     }
     std::optional<PeerReply> reply = node.ports[call.port];
-    if (reply && released_.contains(letter)) {
-      reply->members.clear();
+    if (reply && levels_.contains(letter)) {
+      reply->supported_level = levels_[letter];
     }
     return reply ? Result<PeerReply>(*reply) : silence;
   }
@@ -110,7 +109,7 @@ class FoundingTest : public testing::Test {
   }
 
   std::map<char, ScriptedNode> nodes_;
-  std::set<char> released_;
+  std::map<char, std::uint64_t> levels_;  // Of the nodes that run another release.
   std::uint64_t last_id_ = 0;
   std::uint64_t loss_percent_ = 0;
   Random random_{1};
@@ -197,13 +196,23 @@ TEST_F(FoundingTest, DeferralCountsOnlyOnceItIsDurable) {
   EXPECT_EQ(Those(StartKind::kFounded), "");
 }
 
-TEST_F(FoundingTest, FounderVotesAloneOnlyIfItNeedsMembersOfAnEarlierRelease) {
-  released_ = {'c'};
-  for (const auto& [letters, voters] : {std::pair("abc", 1U), std::pair("abcd", 5U)}) {
-    Start(letters);
+TEST_F(FoundingTest, AClusterBeginsAtTheNewestLevelUnlessAnEarlierReleaseFoundsItToo) {
+  for (const std::uint64_t level : {kBaseLevel, kClusterLevel}) {
+    levels_['c'] = level;
+    Start("abc");
     Run();
-    EXPECT_EQ(nodes_['a'].created.value().initial.membership.voters.size(), voters);
+    ASSERT_EQ(Those(StartKind::kFounded), "a");
+    nodes_['a'].Deliver(event::ReplicaStarted{"a:1"});
+    EXPECT_EQ(nodes_['a'].All<action::AllowNewestLevel>().size(), level == kClusterLevel ? 1U : 0U);
   }
+}
+
+TEST_F(FoundingTest, NoNodeFoundsAClusterWithAnOlderRelease) {
+  levels_['c'] = kBaseLevel - 1;
+  Start("abc");
+  Run();
+  EXPECT_EQ(nodes_['a'].progress.phase, Phase::kFailed);
+  EXPECT_FALSE(nodes_['a'].created);
 }
 
 TEST_F(FoundingTest, NodeThatAFormerPeerDialsFoundsNothing) {

@@ -37,7 +37,7 @@ struct PeerReply {
   std::uint64_t supported_level = kClusterLevel;
   NodeId leader{};
   LogIndex applied{};
-  // A waiting node lists only itself. Up to 0.3.0 it lists nothing on the peer port.
+  // A waiting node lists only itself.
   std::map<NodeId, Member> members{};
   MembershipReply change{};
   // Set by a waiting node: a hash of the list of which it needs a majority, and see
@@ -46,13 +46,13 @@ struct PeerReply {
   std::string defers_to{};
   // Set by a node that takes etcd's data over: its own files while it waits, then the founder's.
   std::optional<EtcdPosition> origin{};
-  std::string summary{};           // An encoded MemberSummary. Empty below supported level 3.
+  std::string summary{};           // An encoded MemberSummary.
   std::string provisional_list{};  // See Progress.
   bool may_be_second = false;      // This member has FIRST_START. Only the client port carries it.
-  // Only the peer port carries these. Releases up to 0.4.0 report process 0, and no holder.
+  // Only the peer port carries these.
   std::uint64_t process = 0;
   std::optional<Holder> holder{};
-  std::string peer_address{};  // As advertised. Up to 0.4.0, only the client port carries it.
+  std::string peer_address{};                    // As advertised.
   std::vector<std::string> awaited_addresses{};  // A waiting node's --join, on the client port.
   bool has_archive_key = false;  // Its data has one. The client port says so in a trailer.
 };
@@ -65,7 +65,6 @@ struct Call {
   std::vector<std::string> addresses{};
   NodeId member{};  // If the peer port is connected to this member, it calls that address instead.
   PeerRequest request{};
-  bool is_for_administrator = false;  // This member has checked that one asked for the change.
 };
 
 // The addresses of all of a member's peer URLs.

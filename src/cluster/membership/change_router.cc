@@ -17,7 +17,7 @@ namespace {
 using ChangeKind = MembershipRequest::Kind;
 
 constexpr std::chrono::seconds kChangeMax{7};  // For all attempts.
-// A new leader needs a moment to hear from every member, and to raise the cluster level.
+// A new leader needs a moment to hear from every member.
 constexpr std::chrono::seconds kSettlingTime{1};
 constexpr std::chrono::milliseconds kChangeRetry{25};
 
@@ -101,20 +101,13 @@ void TryChange(MachineContext& context, const MembershipRequest& change, Request
                const OnChange& done) {
   const ReplicaStatus& status = context.seen.status;
   const MemberStatus* leader = FindMember(status, status.raft.leader);
-  const bool may_be_mixed = context.seen.cluster_level < kLevelOfPeerUrls;
-  if (leader != nullptr && may_be_mixed && change.kind >= ChangeKind::kAnnounce) {
-    return done({CommandStatus::kRefused, change.node,
-                 "a member is down or runs an older release: start, upgrade or remove it first"});
-  }
   if (status.raft.leader == context.self().node || context.is_sole_voter()) {
     return DecideChange(context, change, std::nullopt, done);
   }
   const bool is_own = requester == Requester::kThisNode;
-  const bool may_lack_calls = leader != nullptr && may_be_mixed &&
-                              leader->member.peer_urls.empty() && change.kind != ChangeKind::kAdd;
   const PeerRequest request{context.self(), change};
-  if (may_lack_calls || (is_own && !context.settings.uses_peer_urls)) {
-    SendChange(context, {Port::kClient, ClientAddresses(context), {}, request, !is_own}, done);
+  if (is_own && !context.settings.uses_peer_urls) {
+    SendChange(context, {Port::kClient, ClientAddresses(context), {}, request}, done);
   } else if (leader != nullptr) {
     SendChange(context, {Port::kPeer, PeerAddressesOf(leader->member), leader->id, request}, done);
   } else {

@@ -15,9 +15,8 @@ std::string ListedAddress(const PeerReply& view, NodeId member) {
 }
 
 // Whether the process at the dialler's registered address is the dialler, under another name.
-// Releases up to 0.4.0 do not tell which name they advertise.
 bool IsDialler(const PeerReply& holder, const event::UnregisteredDialler& dialler) {
-  return holder.peer_address.empty() || holder.peer_address == dialler.address ||
+  return holder.peer_address == dialler.address ||
          ListedAddress(holder, dialler.node) == dialler.address;
 }
 

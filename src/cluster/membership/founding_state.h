@@ -15,11 +15,6 @@ namespace firn::cluster {
 // Every cluster's log starts in this term, as if an earlier entry had created the membership.
 inline constexpr Term kFoundingTerm{1};
 
-// Whether a majority of the voters has a directory. Releases up to 0.3.0 do not tell theirs while
-// they wait, and join only a cluster that has a leader.
-bool HasStartedMajority(NodeId founder, const std::map<NodeId, Member>& members);
-
-// Without such a majority the founder is the only voter, and the others request their promotion.
 ReplicaState FoundingState(NodeId founder, const std::map<NodeId, Member>& members);
 
 }  // namespace firn::cluster

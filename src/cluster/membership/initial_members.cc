@@ -17,9 +17,6 @@ namespace firn::cluster {
 
 namespace {
 
-// A leader of a lower level sends nothing to a member that is listed as unstarted.
-constexpr std::uint64_t kLevelOfUnstartedVoters = 6;
-
 void AppendToList(std::string& list, const std::string& name, const Member& member) {
   std::vector<std::string> urls = SplitAddresses(member.peer_urls);
   std::ranges::sort(urls);
@@ -221,7 +218,7 @@ const PeerReply* InitialMembers::FindVacantPlace(const std::vector<Result<PeerRe
     }
     const auto place = reply->members.find(own_id());
     if (place == reply->members.end() || !place->second.is_unstarted() ||
-        reply->leader == reply->node || reply->supported_level < kLevelOfUnstartedVoters) {
+        reply->leader == reply->node) {
       return nullptr;
     }
     found = reply->leader == NodeId{} && reply->origin ? &*reply : found;

@@ -79,7 +79,7 @@ struct ScriptedNode {
   // The script.
   MembershipSettings settings;
   StoredMembership stored;
-  Observation seen;
+  Observation seen{.cluster_level = kClusterLevel};
   std::function<Result<PeerReply>(const Call&)> answer = [](const Call&) {
     return Error{ErrorCode::kIo, "no answer"};
   };

@@ -19,6 +19,7 @@
 #include "cluster/membership/machine_context.h"
 #include "cluster/membership/member_finder.h"
 #include "cluster/membership/place_registrar.h"
+#include "cluster/membership/release_check.h"
 #include "cluster/membership/removal_detector.h"
 #include "cluster/membership/rival_detector.h"
 #include "replica/node/node_directory.h"
@@ -30,15 +31,6 @@ namespace {
 // How long a member that has moved delays its startup. The others may start only after it.
 constexpr std::chrono::seconds kPublishingMax{5};
 constexpr std::chrono::seconds kLeaderlessPublishingMax{2};
-
-// False only in a cluster that began with one voter (founding_state.h).
-bool HasMajorityOfAnnouncedVoters(const ReplicaStatus& status) {
-  const auto is_pending = [](const MemberStatus& each) {
-    return each.is_learner && each.member.wants_vote;
-  };
-  return std::ranges::count(status.members, false, &MemberStatus::is_learner) >
-         std::ranges::count_if(status.members, is_pending);
-}
 
 }  // namespace
 
@@ -76,6 +68,7 @@ struct MembershipMachine::Parts {
   CopyDetector copies{context};
   DiallerCheck diallers{context};
   RivalDetector rivals{context};
+  UpgradeWatch upgrade{context};
 };
 
 void MembershipMachine::Parts::Start() {
@@ -88,10 +81,13 @@ void MembershipMachine::Parts::Start() {
     bootstrapper.Start();
   } else if (stored.fence) {
     context.Fail(FenceError(*stored.fence, settings.data, settings.uses_peer_urls));
-  } else if (!stored.first_start && stored.join && !stored.join->provisional_list.empty()) {
-    RecordFirstStart(context, stored.join->provisional_list, [this] { Restart(); });
   } else {
-    Restart();
+    CheckReleases(context, *stored.identity, stored.members_to_check, [this, &stored] {
+      if (!stored.first_start && stored.join && !stored.join->provisional_list.empty()) {
+        return RecordFirstStart(context, stored.join->provisional_list, [this] { Restart(); });
+      }
+      Restart();
+    });
   }
 }
 
@@ -153,6 +149,7 @@ void MembershipMachine::Parts::operator()(const event::ReplicaStarted& started) 
   rivals.Start();
   finder.Search();
   removal.Start();
+  upgrade.Start();
   if (!context.stored.join) {
     Publish();
     KeepAnnouncedVote();
@@ -194,13 +191,9 @@ void MembershipMachine::Parts::CatchUp() {
     if (context.own()->is_learner && (context.own()->member.wants_vote || !is_announced)) {
       return RequestPromotion([this] { CatchUp(); });
     }
-    // A takeover creates a cluster, whatever state etcd's member was first started with.
-    const bool is_initial =
-        is_announced && (context.settings.is_new_cluster || context.stored.has_origin);
-    if (!is_initial || HasMajorityOfAnnouncedVoters(status)) {
-      return FinishJoining();
-    }
-  } else if (!context.knows_leader()) {
+    return FinishJoining();
+  }
+  if (!context.knows_leader()) {
     context.WarnOfWait("the cluster has no leader",
                        {"advice",
                         "start the other members; a new cluster needs the one that created it, "

@@ -73,6 +73,46 @@ TEST_F(MemberTest, UnchangedVoterServesAtOnceAndCallsNobody) {
   EXPECT_TRUE(node_.All<Call>().empty());
 }
 
+TEST_F(MemberTest, WritesNothingAmongMembersOfAnOlderRelease) {
+  node_.stored.members_to_check = view_.members;
+  node_.stored.is_claimed = true;
+  view_.supported_level = kBaseLevel - 1;
+  node_.Start();
+  ASSERT_EQ(PhaseAfter(10s), Phase::kFailed);
+  EXPECT_TRUE(node_.progress.failure->context.starts_with("node 2 at n2:2 runs a release before"));
+  EXPECT_TRUE(node_.All<action::StoreFile>().empty());
+}
+
+TEST_F(MemberTest, StartsAmongSilentMembersAndThoseOfTheBaseLevel) {
+  node_.stored.members_to_check = view_.members;
+  view_.supported_level = kBaseLevel;
+  node_.answer = [this](const Call& call) {
+    return call.addresses.at(0) == "n2:2" ? Result<PeerReply>(view_)
+                                          : Error{ErrorCode::kIo, "down"};
+  };
+  node_.Start();
+  EXPECT_EQ(PhaseAfter(0ms), Phase::kOpening);
+  EXPECT_EQ(node_.All<Call>().size(), 2U);
+}
+
+TEST_F(MemberTest, LeaderAllowsTheNewestLevelOnceEveryMemberAnswersWithIt) {
+  node_.seen.cluster_level = kBaseLevel;
+  Result<PeerReply> third = Error{ErrorCode::kIo, "down"};
+  node_.answer = [&](const Call& call) { return call.addresses.at(0) == "n3:2" ? third : view_; };
+  Lead();
+  const auto is_allowed = [this] {
+    node_.Run(5s);
+    return !node_.All<action::AllowNewestLevel>().empty();
+  };
+  EXPECT_FALSE(is_allowed());
+  third = PeerReply{.cluster = 9, .node = {3}, .supported_level = kBaseLevel};
+  EXPECT_FALSE(is_allowed());
+  third = PeerReply{.cluster = 8, .node = {3}};
+  EXPECT_FALSE(is_allowed()) << "another cluster has the address";
+  third = PeerReply{.cluster = 9, .node = {3}};
+  EXPECT_TRUE(is_allowed());
+}
+
 TEST_F(MemberTest, UnadmittedMemberFindsTheLeaderAndServesOnlyOnceAdmitted) {
   node_.stored.has_origin = true;
   node_.stored.join = JoinAttempt{1, "1=http://n1:1,2=http://n2:1", "n1:2", "n1:1"};
@@ -112,7 +152,6 @@ TEST_F(MemberTest, MovedMemberServesWithoutAQuorumAndFindsTheOthers) {
 TEST_F(MemberTest, MemberWithoutARecordedAddressServesAndProbesUntilItFindsItself) {
   node_.settings.uses_peer_urls = true;
   node_.settings.advertised.peer = "new:1";
-  node_.seen.cluster_level = kLevelOfPeerUrls;
   status_.members[0].member.peer_urls = "http://n1:1";
   Start();
   EXPECT_EQ(node_.progress.phase, Phase::kServing);
@@ -209,14 +248,11 @@ TEST_F(MemberTest, RemovedNodeStopsServingAtOnceAndIsReleasedOnlyByTheLeader) {
   EXPECT_TRUE(node_.history.empty());
 }
 
-TEST_F(MemberTest, ForwardsOnTheClientPortWhileTheLeaderMayRunAnEarlierRelease) {
+TEST_F(MemberTest, ForwardsAChangeOnThePeerPort) {
   Start();
   EXPECT_EQ(Ask({.change = removal_}).status, kNotLeader);
-  for (const Port port : {Port::kClient, Port::kPeer}) {
-    EXPECT_EQ(Ask({.change = removal_, .may_forward = true}).status, kDone);
-    EXPECT_EQ(changes_.back().port, port);
-    node_.seen.cluster_level = kLevelOfPeerUrls;
-  }
+  EXPECT_EQ(Ask({.change = removal_, .may_forward = true}).status, kDone);
+  EXPECT_EQ(changes_.back().port, Port::kPeer);
 }
 
 TEST_F(MemberTest, RefusalAfterALostReplyIsAnUnknownOutcome) {

@@ -34,6 +34,7 @@ Result<StoredMembership> ReadStoredMembership(const MembershipSettings& settings
                           .has_origin = ReadOrigin(files, node.directory).has_value()};
   if (const Result<Identity> identity = IdentifyNode(node)) {
     stored.identity = *identity;
+    stored.members_to_check = MembersBelowBaseLevel(node);
     stored.first_start = DecodeFirstStart(read(kFirstStartFileName).value_or(std::string()));
     if (const Result<std::string> fence = read(kFenceFileName)) {
       stored.fence = *fence;
@@ -91,6 +92,7 @@ struct MembershipRunner::Performer {
   void operator()(const action::Campaign&) const {
     runner.replica_->TransferLeadership(runner.replica_->identity().node);
   }
+  void operator()(const action::AllowNewestLevel&) const { runner.replica_->AllowNewestLevel(); }
   void operator()(const action::Suggest& found) const { host.Suggest(found.member, found.address); }
   void operator()(const action::Approve& peer) const { host.Approve(peer.node, peer.address); }
   void operator()(const action::Log& log) const { host.Log(log.level, log.line); }

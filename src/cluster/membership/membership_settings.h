@@ -70,6 +70,7 @@ struct StoredMembership {
   std::optional<std::string> fence{};  // Why the node has stopped for good.
   bool is_claimed = false;
   bool has_origin = false;
+  std::map<NodeId, Member> members_to_check{};  // See MembersBelowBaseLevel.
 };
 
 }  // namespace firn::cluster

@@ -37,7 +37,8 @@ struct Progress {
   std::optional<Error> failure{};  // Set in kFailed.
   bool is_released = false;  // In kRemoved: no restart of the others will need this node's vote.
   std::string provisional_list{};  // The founder's --join, until the cluster has a majority of it.
-  bool may_be_second = false;      // The node has FIRST_START, so nodes that join it write one too.
+  bool has_earlier_founder = false;  // It has founded a cluster for which release 0.6.0 waits too.
+  bool may_be_second = false;  // The node has FIRST_START, so nodes that join it write one too.
 };
 
 }  // namespace firn::cluster

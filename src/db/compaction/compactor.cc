@@ -132,14 +132,14 @@ std::chrono::nanoseconds Compactor::Tick(const WriteRate& rate) {
                        deep_.backoff.waiting() || salvager_.has_damaged_tables();
   const std::pair space(RoundedRoom(uses_.reserve.room_bytes()), uses_.reserve.is_nearly_full());
   const bool has_space_changed = space != std::exchange(space_, space);
-  const bool has_new_format = RaiseSettlingFormat(*view->version, budget_.settles_below());
+  const bool begins_settling = BeginSettling(budget_.settles_below());
   const SchedulingFacts scheduling = CurrentSchedulingFacts();
   const bool have_scans_paid = BackgroundRules(scheduling, Depth::kLevel0).have_scans_paid;
   const bool have_scans_changed =
       have_scans_paid != std::exchange(had_scans_paid_, have_scans_paid);
   is_memtable_unchecked_ |= JudgeEarlyFlush(scheduling, /*is_move_due=*/false) != EarlyFlush::kNone;
   ChooseLane();
-  if (affords_more || has_new_format || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
+  if (affords_more || begins_settling || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
       has_space_changed || allows_cold_job || have_scans_changed || history_.IsDue()) {
     StartTasks();
   }
@@ -174,14 +174,9 @@ std::chrono::nanoseconds Compactor::NextTick(std::chrono::nanoseconds now,
                   time_of(horizon_.wall, facts.wall_now));
 }
 
-// Returns whether more files may settle than before. A server raises its format only on request.
-bool Compactor::RaiseSettlingFormat(const Version& version, TableNumber below) {
-  if (below == TableNumber{} || !setup_.UsesDenseBlocks()) {
-    return false;
-  }
-  RequestFormatForSettling(version, DenseBytesMin(setup_.environment), tree_.format());
-  const FormatLevel before = std::exchange(settling_format_, tree_.format().allowed());
-  return settling_format_ >= FormatLevel::kDenseTables && settling_format_ > before;
+// Returns true once, when files may first settle.
+bool Compactor::BeginSettling(TableNumber below) {
+  return below != TableNumber{} && setup_.UsesDenseBlocks() && !std::exchange(may_settle_, true);
 }
 
 AccountingFacts Compactor::CurrentFacts() const {
@@ -346,7 +341,7 @@ SchedulingFacts Compactor::CurrentSchedulingFacts() const {
           .uninstalled_bytes = DiskShares(setup_.limits.local_bytes_max).uninstalled_bytes(),
           .has_merge_operators = setup_.merges != nullptr,
           .compacts_when_idle = setup_.live->compact_when_idle,
-          .may_write_dense_tables = settling_format_ >= FormatLevel::kDenseTables,
+          .may_write_dense_tables = may_settle_,
           .is_closing = is_closing_,
           .is_backing_off = cold_timing_.is_backing_off(),
           .is_flushing = !view->frozen_newest_first.empty(),
@@ -394,7 +389,6 @@ std::optional<Decision> Compactor::Pick(Depth depth, const PickRules& rules) con
          .room_bytes = uses_.reserve.room_bytes(),
          .available_bytes = uses_.reserve.available_bytes(),
          .dense_bytes_min = DenseBytesMin(setup_.environment),
-         .format = settling_format_,
          .is_at_rest = cold_timing_.is_at_rest()});
   }
   return decision && !MustPostpone(*decision, depth, rules) ? decision : std::nullopt;
@@ -419,11 +413,10 @@ bool Compactor::MustPostpone(const Decision& decision, Depth depth, const PickRu
 std::optional<Compactor::CatchUpJob> Compactor::PickForCatchUp(Depth depth,
                                                                CatchUp& catch_up) const {
   const SchedulingFacts facts = CurrentSchedulingFacts();
-  const CatchUpFacts run{.inherited_below = catch_up.inherited_below(),
-                         .combined_bytes_max = catch_up.CombinedBytesMax(),
-                         .may_download = facts.has_cold_tables &&
-                                         tree_.format().Allows(FormatLevel::kNarrowedTables) &&
-                                         catch_up.MayDownload(setup_.Now())};
+  const CatchUpFacts run{
+      .inherited_below = catch_up.inherited_below(),
+      .combined_bytes_max = catch_up.CombinedBytesMax(),
+      .may_download = facts.has_cold_tables && catch_up.MayDownload(setup_.Now())};
   for (const CatchUpGoal goal : {CatchUpGoal::kSpace, CatchUpGoal::kAnyWork}) {
     const PickRules rules = CatchUpRules(facts, depth, goal, run);
     if (std::optional<Decision> decision = Pick(depth, rules)) {
@@ -767,7 +760,7 @@ void Compactor::RunCatchUp(CatchUp& catch_up, const std::function<void()>& flush
   }
   {
     MutexLock lock(mutex_);
-    RaiseSettlingFormat(*tree_.version(), catch_up.inherited_below());
+    BeginSettling(catch_up.inherited_below());
     are_accounts_stale_ = true;  // Data may have expired since the last tick.
   }
   UpdateAccountsForCatchUp();

@@ -186,7 +186,7 @@ class Compactor {
   JobControl ControlForCatchUp(const StepLimits& steps);
   bool MustPostpone(const Decision& decision, Depth depth, const PickRules& rules) const
       FIRN_REQUIRES(mutex_);
-  bool RaiseSettlingFormat(const Version& version, TableNumber below) FIRN_REQUIRES(mutex_);
+  bool BeginSettling(TableNumber below) FIRN_REQUIRES(mutex_);
   bool MayDownload() const;
   bool LacksTime() const;
   bool MustSettlingYield(const RunningJob& job, std::uint64_t room_at_start) const;
@@ -258,8 +258,7 @@ class Compactor {
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
-  // What the options and the FormatGate allow settling to write.
-  FormatLevel settling_format_ FIRN_GUARDED_BY(mutex_) = kOldestFormat;
+  bool may_settle_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace firn

@@ -30,13 +30,10 @@ class JobPhrases {
   struct Setup {
     PhraseChooser& chooser;
     const Options& options;
-    FormatLevel format;  // What the store may write when the job begins.
     std::function<Result<void>()> pause;
     std::function<bool(std::size_t bytes)> try_borrow;
   };
   JobPhrases(const CompactionPlan& plan, const Version& version, Setup setup);
-
-  FormatLevel format() const { return setup_.format; }
 
   // These fail only with the error of `pause`.
 

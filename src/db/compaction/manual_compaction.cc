@@ -71,7 +71,7 @@ class ManualCompaction {
  private:
   Result<void> CompactTables(CompactionPlan plan) {
     const PlanBounds bounds = plan.bounds();
-    plan.has_steps = setup_.runner.RequestSteps(plan);
+    plan.has_steps = plan.may_have_steps();
     if (plan.kind != PlanKind::kByLevel &&
         setup_.engine.FreeBytes() >= SpaceNeededFor(plan, setup_.engine.options.table_bytes)) {
       FIRN_TRY_ASSIGN(const bool is_done, RunUnlessDamaged(std::move(plan)));
@@ -191,8 +191,7 @@ class ManualCompaction {
     const bool may_gain = changes_codec ? blob_file.meta().uncompressed_bytes() >= bytes_min
                                         : IsUnsettled(blob_file, bytes_min);
     return setup_.engine.UsesDenseBlocks() && may_gain && !control_.lacks_time() &&
-           2 * blob_file.meta().bytes() <= engine.FreeBytes() &&
-           setup_.tree.format().Request(FormatLevel::kDenseTables);
+           2 * blob_file.meta().bytes() <= engine.FreeBytes();
   }
 
   Result<void> RewriteIfDue(BlobFileId id) {

@@ -96,9 +96,8 @@ class PhraseChooser::Choice {
     const std::uint64_t bytes_min = DenseBytesMin(chooser_.setup_.environment);
     DenseChoice choice{.has_zstd_blocks = probe_.zstd_bytes() >= bytes_min,
                        .has_sample = probe_.has_entries()};
-    FormatGate& format = chooser_.tree_.format();
     const bool packs =
-        probe_.dense_bytes() >= bytes_min && probe_.TryPacking(format, *chooser_.memory_.packing());
+        probe_.dense_bytes() >= bytes_min && probe_.TryPacking(*chooser_.memory_.packing());
     if (!probe_.has_entries()) {  // The inputs are in the archive, and keep their phrases.
       choice.phrases = HasNearOwner() ? PhrasesOf(*owners_[0].file) : nullptr;
     } else if (probe_.dense_bytes() > 0 && ((is_forced_ && !packs) || !probe_.is_hopeless())) {
@@ -115,8 +114,7 @@ class PhraseChooser::Choice {
     }
     if (choice.phrases != nullptr || is_forced_) {
       // The probe may have missed an index beside the documents. Looking for one costs nothing.
-      choice.may_pack =
-          packs || (!probe_.has_small_records() && format.Allows(FormatLevel::kPackedPages));
+      choice.may_pack = packs || !probe_.has_small_records();
     } else {
       choice.may_pack = packs && probe_.packed_share() <= kShareOfBaselineMax;
     }

@@ -109,7 +109,7 @@ bool PhraseProbe::is_hopeless() const {
   return std::ranges::none_of(samples_, &Sample::MayGainFromPhrases);
 }
 
-bool PhraseProbe::TryPacking(FormatGate& format, PackingMemory& memory) {
+bool PhraseProbe::TryPacking(PackingMemory& memory) {
   std::vector<std::size_t> sizes;
   bool gains = false;
   double all_quick = 0;
@@ -129,7 +129,7 @@ bool PhraseProbe::TryPacking(FormatGate& format, PackingMemory& memory) {
       all_packed += static_cast<double>(packed);
     }
   }
-  if (!gains || !format.Request(FormatLevel::kPackedPages)) {
+  if (!gains) {
     return false;
   }
   packed_share_ = all_packed / all_quick;

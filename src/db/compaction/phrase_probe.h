@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "db/compaction/value_sampler.h"
-#include "db/version/format_level.h"
 #include "firn/options.h"
 #include "format/keyspace.h"
 #include "sstable/block.h"
@@ -38,9 +37,9 @@ class PhraseProbe {
   // Whether no phrase can shorten the values.
   bool is_hopeless() const;
 
-  // Sizes the packed pages, and returns whether they shrink any block by an eighth. Only then it
-  // requests their format. If that is refused, the probe stays as it was.
-  bool TryPacking(FormatGate& format, PackingMemory& memory);
+  // Sizes the packed pages, and returns whether they shrink any block by an eighth. If not, the
+  // probe stays as it was.
+  bool TryPacking(PackingMemory& memory);
 
   // The size of the small records in packed pages, as a share of their size in quick blocks.
   double packed_share() const { return packed_share_; }

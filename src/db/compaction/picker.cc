@@ -488,9 +488,8 @@ class Picker {
   }
 
   bool MaySettle(const TableFile& file, std::uint64_t bytes_min) const {
-    return file.meta().name.number < rules_.settles_below &&
-           IsUnsettled(file, bytes_min, in_.format) && !IsColdInput(file) &&
-           file.meta().bytes() <= in_.room_bytes / 4;
+    return file.meta().name.number < rules_.settles_below && IsUnsettled(file, bytes_min) &&
+           !IsColdInput(file) && file.meta().bytes() <= in_.room_bytes / 4;
   }
 
   // Returns the first tables that may settle together, which are of one keyspace.

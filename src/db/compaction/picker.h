@@ -72,8 +72,7 @@ struct PickerInputs {
   std::uint64_t room_bytes = UINT64_MAX;
   std::uint64_t available_bytes = UINT64_MAX;
   std::uint64_t dense_bytes_min = 0;  // A smaller file does not settle.
-  FormatLevel format = kNewestFormat;
-  bool is_at_rest = false;  // See cold_timing.h.
+  bool is_at_rest = false;            // See cold_timing.h.
 };
 
 // In order of precedence.

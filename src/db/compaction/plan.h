@@ -85,6 +85,8 @@ struct CompactionPlan {
   bool is_short_of_space = false;
   Settling settling = Settling::kNo;
 
+  // Level 0 counts its tables, so a job within it has only one output.
+  bool may_have_steps() const { return target_level > 0; }
   std::uint64_t input_bytes() const;
   std::vector<TableNumber> input_numbers() const;         // Ascending.
   std::vector<BlobFileId> referenced_blob_files() const;  // Ascending.

@@ -167,12 +167,11 @@ Result<CompactionResult> PlanRunner::TryRun(CompactionPlan plan, Attempt& attemp
     if (choice.phrases == nullptr && !choice.may_pack && !choice.has_zstd_blocks) {
       const TableList& tables = plan.inputs.front().tables;
       for (const auto& table : tables) {
-        table->MarkSettled(phrases->format());
+        table->MarkSettled();
       }
       if (choice.has_sample) {
         const auto weight_of = [](const auto& table) { return table->meta().weight(); };
-        MarkSettledWithAlike(*std::ranges::max(tables, {}, weight_of), *tree_.version(),
-                             phrases->format());
+        MarkSettledWithAlike(*std::ranges::max(tables, {}, weight_of), *tree_.version());
       }
       return CompactionResult{};
     }
@@ -239,7 +238,7 @@ Result<CompactionResult> PlanRunner::MoveOrDrop(const CompactionPlan& plan) {
 }
 
 Result<CompactionPlan> PlanRunner::MakeRoomFor(CompactionPlan plan) {
-  plan.has_steps = RequestSteps(plan);
+  plan.has_steps = plan.may_have_steps();
   FIRN_TRY_ASSIGN(std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
   free += uses_.reserve.held_bytes();
   PlanFitter::Fitted fitted =
@@ -337,15 +336,6 @@ bool PlanRunner::HasRevisions() const {
   return setup_.environment.retention || !tree_.version()->applied().state.empty();
 }
 
-// Level 0 counts its tables, so a job within it has only one output.
-bool PlanRunner::RequestSteps(const CompactionPlan& plan) const {
-  const bool is_large =
-      plan.input_bytes() > std::min<std::uint64_t>(setup_.options.table_bytes, setup_.FreeBytes());
-  FormatGate& format = tree_.format();
-  return plan.target_level > 0 && (is_large ? format.Request(FormatLevel::kNarrowedTables)
-                                            : format.Allows(FormatLevel::kNarrowedTables));
-}
-
 // A job that drops most of what it reads must also keep its progress.
 StepLimits PlanRunner::StepLimitsFor(const CompactionPlan& plan, const JobControl& control) const {
   constexpr std::uint64_t kTablesPerStepMax = 8;
@@ -386,7 +376,7 @@ SequenceSharing PlanRunner::SharingFor(const CompactionPlan& plan, const Version
 std::uint64_t PlanRunner::RelocatedBytesMax() const {
   constexpr std::uint64_t kStoredBytesPerRelocated = 8;
   constexpr std::uint64_t kFilesMin = 12;
-  if (!tree_.format().Allows(FormatLevel::kBlobFiles)) {
+  if (!setup_.environment.separates_values) {
     return 0;
   }
   std::uint64_t bytes = 0;
@@ -444,7 +434,7 @@ bool PlanRunner::MayBeDense(const CompactionPlan& plan) const {
     }
   }
   return plan.target_level > 0 && (has_dense_input || bytes >= DenseBytesMin(setup_.environment)) &&
-         setup_.UsesDenseBlocks() && tree_.format().Request(FormatLevel::kDenseTables);
+         setup_.UsesDenseBlocks();
 }
 
 // A heavy load may rewrite all tables before any settles again.
@@ -487,7 +477,6 @@ std::shared_ptr<JobPhrases> PlanRunner::PhrasesFor(const CompactionPlan& plan,
   return std::make_shared<JobPhrases>(plan, *tree_.version(),
                                       JobPhrases::Setup{.chooser = chooser_,
                                                         .options = setup_.options,
-                                                        .format = tree_.format().allowed(),
                                                         .pause = pause,
                                                         .try_borrow = control.try_borrow});
 }
@@ -504,7 +493,7 @@ TableOutput::Setup PlanRunner::DenseOutputFor(const CompactionPlan& plan, const 
   const bool may_hurry =
       !output.dense.is_settled && !stays_dense && control.lacks_time && HasRoomForQuickTables();
   output.dense.has_time = [may_hurry, &control] { return !may_hurry || !control.lacks_time(); };
-  output.tries_packing = phrases->format() >= FormatLevel::kPackedPages;
+  output.tries_packing = true;
   if (stays_dense) {
     output.choose_pages = [this, phrases = std::move(phrases)](std::string_view key,
                                                                DenseOptions& dense) {

@@ -94,9 +94,6 @@ class PlanRunner {
 
   // See TableTier::is_full_in_outage.
   bool IsFullInOutage() const;
-  // Returns whether a plan that rewrites tables can proceed in steps. Requests their format if the
-  // job is large enough to have some.
-  bool RequestSteps(const CompactionPlan& plan) const;
   // The memory that each thread of the job takes.
   std::size_t MemoryFor(const CompactionPlan& plan) const;
   // What the steps of running jobs have added to the tree, where narrowed inputs count in full. A

@@ -53,32 +53,18 @@ bool AreInOneKeyspace(std::string_view key, std::string_view other) {
                             : !IsKeyspaceKey(other);
 }
 
-bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min, FormatLevel format) {
+bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min) {
   const TableMeta& meta = file.meta();
-  const bool may_gain = !meta.properties.dense.is_settled ||
-                        (format >= FormatLevel::kPackedPages && AwaitsPacking(meta));
-  return may_gain && !file.IsMarkedSettled(format) && meta.uncompressed_bytes() >= bytes_min &&
+  const bool may_gain = !meta.properties.dense.is_settled || AwaitsPacking(meta);
+  return may_gain && !file.IsMarkedSettled() && meta.uncompressed_bytes() >= bytes_min &&
          !IsDamaged(file) && (!meta.name.is_blob_file() || meta.is_compressed());
 }
 
-// For a table that has yet to settle, the PhraseChooser requests packed pages if they would pay.
-void RequestFormatForSettling(const Version& version, std::uint64_t bytes_min, FormatGate& format) {
-  const bool is_dense = format.Allows(FormatLevel::kDenseTables);
-  const FormatLevel next = is_dense ? FormatLevel::kPackedPages : FormatLevel::kDenseTables;
-  const auto waits = [&](const auto& file) {
-    return IsUnsettled(*file, bytes_min, next) && (!is_dense || AwaitsPacking(file->meta()));
-  };
-  if (!format.Allows(next) && format.requested() < next &&
-      std::ranges::any_of(version.AllFiles(), waits)) {
-    format.Request(next);
-  }
-}
-
-void MarkSettledWithAlike(const TableFile& file, const Version& version, FormatLevel format) {
-  file.MarkSettled(format);
+void MarkSettledWithAlike(const TableFile& file, const Version& version) {
+  file.MarkSettled();
   for (const auto& other : version.AllFiles()) {
     if (!other->meta().empty() && HasSameKindOfData(file.meta(), other->meta())) {
-      other->MarkSettled(format);
+      other->MarkSettled();
     }
   }
 }

@@ -20,15 +20,11 @@ std::uint64_t DenseBytesMin(const Environment& environment);
 
 bool AreInOneKeyspace(std::string_view key, std::string_view other);
 
-// Whether a rewrite in `format` may compress the table or blob file better. Reads nothing.
-bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min,
-                 FormatLevel format = kNewestFormat);
-// Requests the next format if the properties of a file show that it waits for that. Reads nothing.
-void RequestFormatForSettling(const Version& version, std::uint64_t bytes_min, FormatGate& format);
+// Whether a rewrite may compress the table or blob file better. Reads nothing.
+bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min);
 // For a file that a sample has shown not to gain. That verdict is not stored, so it also marks the
 // files with the same kind of data. Otherwise each open would sample a whole store of such data.
-void MarkSettledWithAlike(const TableFile& file, const Version& version,
-                          FormatLevel format = kNewestFormat);
+void MarkSettledWithAlike(const TableFile& file, const Version& version);
 
 // Separates the files of `version` from later ones. Zero if it has none.
 TableNumber NumberAboveFilesOf(const Version& version);

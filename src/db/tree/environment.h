@@ -9,7 +9,6 @@
 
 #include "db/tree/extended_options.h"
 #include "db/version/applied_point.h"
-#include "db/version/format_level.h"
 #include "db/version/live_snapshots.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
@@ -43,7 +42,7 @@ struct Environment {
   // Starts the scrub at open, unless the database is read-only.
   std::optional<ScrubOptions> scrub{};
   bool holds_reserve = false;                  // Preallocates the files of the SpaceReserve.
-  FormatLevel format_level = kNewestFormat;    // What the store may write until it is raised.
+  bool separates_values = true;                // Otherwise large values stay in tables.
   std::shared_ptr<EngineObserver> observer{};  // Not for a read-only database.
   std::shared_ptr<TableTier> tier{};           // Null without an archive.
   // What the directory and its copies record (db/recorded_options.h). If this is empty, or the

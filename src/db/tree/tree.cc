@@ -339,7 +339,7 @@ TableOutput::Setup Tree::output_setup() const {
           .codecs = setup_.codecs.get(),
           .seed = setup_.environment.seed,
           .now = setup_.UnixNow(),
-          .format = &format_,
+          .separates_values = setup_.environment.separates_values,
           .help = {.scheduler = &setup_.scheduler(),
 
                    .memory_bytes = setup_.options.memory_budget_bytes / kCompressionShare}};

@@ -92,7 +92,6 @@ class Tree {
   std::size_t tables_to_delete() const { return tables_->refused(); }
 
   TableOutput::Setup output_setup() const;
-  FormatGate& format() const { return format_; }
   // Gives access to the blob files among `files`, which are not in any Version.
   Result<BlobSet> BlobSetOf(const std::vector<TableMeta>& files) const;
   const TableDirectory& tables() const { return *tables_; }
@@ -140,7 +139,6 @@ class Tree {
   std::unique_ptr<CurrentView> view_;
   CacheWarmers warmers_;
   Backoff deletion_backoff_;
-  mutable FormatGate format_{setup_.environment.format_level};
 
   Mutex mutex_;
   ConditionVariable free_;

@@ -7,6 +7,6 @@ firn_part(version
   USES sstable wal env format base)
 if(FIRN_TESTS)
   firn_test_sources(db_test
-    edit_checks_test.cc format_level_test.cc key_scale_test.cc manifest_test.cc
+    edit_checks_test.cc key_scale_test.cc manifest_test.cc
     table_file_test.cc version_test.cc)
 endif()

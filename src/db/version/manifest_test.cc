@@ -334,44 +334,6 @@ TEST(VersionSet, CarriesShortHistoryIntoNextManifest) {
   EXPECT_EQ(versions->version()->table_count(), 3u);
 }
 
-TEST(VersionSet, DropsTheEditsOfAFormatWithItsLastFile) {
-  for (const bool crashes : {false, true}) {
-    const auto files = Logged(1);
-    auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
-    ASSERT_TRUE(versions->StartManifest());
-    VersionEdit packed = EditFor(2);
-    packed.added[0].table.properties.dense.has_packed_pages = true;
-    versions->NoteExisting(TableNumber{2});
-    ASSERT_TRUE(versions->Log(packed));
-    EXPECT_GT(EditsOf(*files, *versions).size(), 2u);
-    VersionEdit removal;
-    removal.removed.push_back({.level = 0, .table = Meta(2).name});
-    ASSERT_TRUE(versions->Append(removal));
-    if (crashes) {
-      versions = VersionSet::Recover(files, "/db", Tables(files)).value();
-    }
-    ASSERT_TRUE(crashes ? versions->StartManifest() : versions->Announce());
-    EXPECT_EQ(EditsOf(*files, *versions).size(), 1u);
-  }
-}
-
-TEST(VersionSet, DropsTheEditsOfNarrowedTablesAtACleanEnd) {
-  const auto files = Logged(1);
-  const auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
-  ASSERT_TRUE(versions->StartManifest());
-  VersionEdit narrowed = EditFor(2);
-  narrowed.added[0].table.properties.smallest_key = "a";
-  narrowed.added[0].table.consumed_below = "b";
-  versions->NoteExisting(TableNumber{2});
-  ASSERT_TRUE(versions->Log(narrowed));
-  VersionEdit removal;
-  removal.removed.push_back({.level = 0, .table = Meta(2).name});
-  ASSERT_TRUE(versions->Log(removal));
-  EXPECT_GT(EditsOf(*files, *versions).size(), 2u);
-  ASSERT_TRUE(versions->NoteCleanEnd({}));
-  EXPECT_EQ(EditsOf(*files, *versions).size(), 1u);
-}
-
 // Open combines the edits, because there may be thousands of edits and of tables.
 TEST(VersionEdit, CombinedEditEqualsSequentialEdits) {
   Random random(3);

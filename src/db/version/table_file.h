@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/version/format_level.h"
 #include "db/version/table_directory.h"
 #include "sstable/partitioned_table.h"
 #include "sstable/table.h"
@@ -93,13 +92,9 @@ class TableFile {
   // A damaged table is left alone by compaction; reads still try it.
   void MarkDamaged() const { state_->is_damaged.store(true, std::memory_order_relaxed); }
   bool damaged() const { return state_->is_damaged.load(std::memory_order_relaxed); }
-  // The mark says that a look at the file has shown no gain from `format`. It is not stored.
-  void MarkSettled(FormatLevel format = kNewestFormat) const {
-    state_->settled_format.store(format, std::memory_order_relaxed);
-  }
-  bool IsMarkedSettled(FormatLevel format) const {
-    return format <= state_->settled_format.load(std::memory_order_relaxed);
-  }
+  // The mark says that a look at the file has shown no gain from a rewrite. It is not stored.
+  void MarkSettled() const { state_->is_settled.store(true, std::memory_order_relaxed); }
+  bool IsMarkedSettled() const { return state_->is_settled.load(std::memory_order_relaxed); }
 
  private:
   struct State {
@@ -108,7 +103,7 @@ class TableFile {
     std::atomic<std::uint64_t> separated_bytes{0};
     std::atomic<bool> is_removed{false};
     std::atomic<bool> is_damaged{false};
-    std::atomic<FormatLevel> settled_format{kOldestFormat};
+    std::atomic<bool> is_settled{false};
     Mutex mutex;
     OpenTable table FIRN_GUARDED_BY(mutex);
     // The last result of Open, which the slices of a compaction share.

@@ -11,7 +11,6 @@
 #include <string_view>
 
 #include "base/strong_id.h"
-#include "db/version/format_level.h"
 #include "firn/statistics.h"
 #include "format/expiry.h"
 #include "sstable/table_properties.h"
@@ -60,16 +59,6 @@ struct TableMeta {
   bool MayBeHiddenBy(SequenceNumber range_tombstone) const {
     return properties.smallest_sequence < range_tombstone &&
            range_deletes_applied_to < range_tombstone;
-  }
-  // The format that its dense properties need.
-  FormatLevel dense_format() const {
-    return properties.dense.has_packed_pages       ? FormatLevel::kPackedPages
-           : properties.dense != DenseProperties{} ? FormatLevel::kDenseTables
-                                                   : kOldestFormat;
-  }
-  // The format that its entry in a manifest needs.
-  FormatLevel format() const {
-    return is_narrowed() ? FormatLevel::kNarrowedTables : dense_format();
   }
   bool is_narrowed() const { return !consumed_below.empty(); }
   bool empty() const { return properties.entry_count == 0; }

@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "db/version/format_level.h"
 #include "db/version/table_directory.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
@@ -47,7 +46,7 @@ class TableOutput {
     SequenceNumber range_deletes_applied_to{};  // See TableMeta.
     UnixTime now{0};
     UnixTime expiry_applied_to{0};  // See TableWriterOptions.
-    FormatGate* format = nullptr;   // If null, the output has the oldest format.
+    bool separates_values = false;  // Large ones go to blob files.
     int blob_generation = 0;        // The birth_level of new blob files.
     CompressionHelp help{};
     bool is_filter_due = false;  // The entries have skipped the compaction filter.
@@ -106,8 +105,7 @@ class TableOutput {
  private:
   bool Separates(const Entry& entry) const {
     return entry.value.size() > inline_bytes_max_ && entry.kind != Kind::kMerge &&
-           !KeepsInline(entry.key, entry.value.size()) &&
-           setup_.format->Request(FormatLevel::kBlobFiles);
+           !KeepsInline(entry.key, entry.value.size());
   }
   // Takes the value from `source`, or from the entry if that is null.
   Result<void> AddChunks(const Entry& entry, std::size_t bytes, ValueSource* source);
@@ -115,7 +113,7 @@ class TableOutput {
 
   const Setup setup_;
   const std::size_t inline_bytes_max_ =
-      setup_.format != nullptr ? setup_.options.block_bytes / 2 : SIZE_MAX;
+      setup_.separates_values ? setup_.options.block_bytes / 2 : SIZE_MAX;
   TableName name_;
   std::unique_ptr<TableWriter> writer_;
   TableName blob_name_;

@@ -236,12 +236,6 @@ std::uint64_t Version::table_count() const {
   return count;
 }
 
-FormatLevel Version::format() const {
-  FormatLevel newest = kOldestFormat;
-  ForEachFile([&newest](int, const TableMeta& file) { newest = std::max(newest, file.format()); });
-  return newest;
-}
-
 TableList Version::AllFiles() const {
   TableList all = empty_;
   for (int level = 0; level < kLevelCount; ++level) {

@@ -95,8 +95,6 @@ class Version {
   // The deepest level that holds a table, or -1.
   int deepest_level() const { return deepest_; }
   std::uint64_t table_count() const;
-  // The newest format that any file's entry in a manifest needs.
-  FormatLevel format() const;
 
   // Calls `visit(level, meta)` for each table. Empty tables come first, as level 0.
   template <typename Visit>

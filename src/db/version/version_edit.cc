@@ -286,14 +286,6 @@ void Raise(std::optional<Number>& to, const std::optional<Number>& number) {
 
 }  // namespace
 
-FormatLevel VersionEdit::format() const {
-  FormatLevel newest = kOldestFormat;
-  for (const Added& each : added) {
-    newest = std::max(newest, each.table.format());
-  }
-  return newest;
-}
-
 Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
   VersionEdit sum;
   std::unordered_map<TableNumber, std::size_t> live;

@@ -52,9 +52,6 @@ struct VersionEdit {
   std::optional<std::string> replica_state;    // Opaque to the engine; stored with applied_index.
   // Only in the base of an archive, which has no SUPER, and only if its offset is not 0.
   std::optional<TimeRecord> time;
-
-  // The newest format that any added file needs.
-  FormatLevel format() const;
 };
 
 std::string Encode(const VersionEdit& edit);

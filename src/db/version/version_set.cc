@@ -45,7 +45,6 @@ Result<std::unique_ptr<VersionSet>> VersionSet::Recover(std::shared_ptr<FileSyst
   if (content.valid_bytes <= kHistoryBytesMax) {
     for (const VersionEdit& edit : content.edits) {
       versions->history_.push_back(Encode(edit));
-      versions->logged_format_ = std::max(versions->logged_format_, edit.format());
     }
   }
   Result<VersionEdit> everything = Combine(std::move(content.edits));
@@ -54,9 +53,6 @@ Result<std::unique_ptr<VersionSet>> VersionSet::Recover(std::shared_ptr<FileSyst
   if (!applied) {
     return Error{applied.error().code,
                  ManifestFileName(super.durable.manifest) + ": " + applied.error().context};
-  }
-  if (versions->HasOutlivedItsFormat()) {
-    versions->history_.clear();
   }
   versions->last_super_ = super;
   versions->NoteExisting(super.durable.manifest);
@@ -126,7 +122,6 @@ Result<void> VersionSet::StartManifest() {
     return named;
   }
   manifest_is_torn_ = false;
-  logged_format_ = state_.version->format();
   if (old == nullptr) {
     return WriteSuper();
   }
@@ -169,15 +164,8 @@ Result<void> VersionSet::Append(const VersionEdit& edit) {
     manifest_is_torn_ = true;
     return appended;
   }
-  logged_format_ = std::max(logged_format_, edit.format());
   state_ = std::move(next);
   return {};
-}
-
-// An earlier release refuses a manifest with an edit in a newer format, even if no file of that
-// format is left. So rollback needs a manifest without those edits.
-bool VersionSet::HasOutlivedItsFormat() const {
-  return logged_format_ > kOldestFormat && logged_format_ > state_.version->format();
 }
 
 // The edits are committed, because recovery applies every complete edit. SUPER only adds a minimum
@@ -188,10 +176,7 @@ Result<void> VersionSet::Announce() {
       !written && written.error().code != ErrorCode::kNoSpace) {
     return written;
   }
-  // Narrowed tables come and go with each large compaction, so only a close removes their traces.
-  const bool is_due =
-      manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes()) ||
-      (logged_format_ < FormatLevel::kNarrowedTables && HasOutlivedItsFormat());
+  const bool is_due = manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes());
   return is_due ? RollOverIfSpaceAllows() : Result<void>();
 }
 
@@ -248,9 +233,6 @@ Result<void> VersionSet::ApplyInMemory(VersionEdit edit) {
 
 Result<void> VersionSet::NoteCleanEnd(const CleanEnd& end) {
   FIRN_CHECK(manifest_ != nullptr);
-  if (HasOutlivedItsFormat()) {
-    FIRN_TRY(RollOverIfSpaceAllows());
-  }
   Result<void> written = WriteSuper(end);
   return !written && written.error().code != ErrorCode::kNoSpace ? written : Result<void>();
 }

@@ -110,7 +110,6 @@ class VersionSet {
   Result<State> After(VersionEdit edit) const;
   Result<void> ApplyInMemory(VersionEdit edit);
   Result<void> WriteSuper(const std::optional<CleanEnd>& clean_end = std::nullopt);
-  bool HasOutlivedItsFormat() const;
   Result<void> RollOverIfSpaceAllows();
   // Returns nullopt while a slot may be torn.
   std::optional<std::uint64_t> SettledSuperWrites() const;
@@ -144,8 +143,7 @@ class VersionSet {
   SuperSlot last_super_;
   std::unique_ptr<Superblock> super_;
   std::unique_ptr<ManifestWriter> manifest_;
-  bool manifest_is_torn_ = false;              // Ends in a partial edit after kNoSpace.
-  FormatLevel logged_format_ = kOldestFormat;  // The newest that an edit in the manifest needs.
+  bool manifest_is_torn_ = false;  // Ends in a partial edit after kNoSpace.
   // A SUPER slot may still name this manifest. Until SUPER is rewritten, its file is kept and no
   // edit is logged.
   std::optional<ManifestNumber> other_manifest_;

@@ -119,12 +119,11 @@ TEST_F(RestorationTest, PreservesValuesRevisionsAndSessionsInANewCluster) {
 
 TEST_F(RestorationTest, GivesLeasesTheirFullTime) {
   TestReplica& leader = *world_.Leader();
-  Execute(world_, leader, {.operations = EncodeClusterLevel(kLevelOfLeaseAges)});
   ExecuteEtcd(world_, leader, etcd::Grant{.lease = 7, .seconds = 60});
   const etcd::LeaseAge age{.sequence = Put("key", "value"), .idle_ms = 59'000};
   ExecuteEtcd(world_, leader, etcd::AgeLeases{.ages = {age}});
   const NodeParts parts = RestoreAfter(Backup(), std::chrono::seconds(1));
-  parts.machine->lessor().BeginToLead(true);
+  parts.machine->lessor().BeginToLead();
   EXPECT_EQ(parts.machine->lessor().Answer({.lease = 7}).remaining_seconds, 60u);
 }
 

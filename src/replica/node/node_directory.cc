@@ -11,6 +11,7 @@
 #include "archive/restore/restore_directory.h"
 #include "base/check.h"
 #include "db/engine.h"
+#include "db/follow/directory_source.h"
 #include "replica/archive/member_archive.h"
 #include "replica/log/raft_log.h"
 #include "replica/log/vote_file.h"
@@ -134,7 +135,6 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
 
 Environment StoreEnvironment(const NodeSetup& setup) {
   Environment environment = setup.environment;
-  environment.format_level = kOldestFormat;  // Until StateMachine reads the cluster level.
   environment.retention = [](const AppliedPoint& applied) -> Result<Retention> {
     if (applied.state.empty()) {
       return Retention{};
@@ -289,7 +289,7 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     FIRN_TRY_ASSIGN(const auto machine, OpenStore(setup, kFirstStore));
     const Clock& clock = setup.environment.scheduler->clock();
     // The old cluster may have renewed any lease since this store last aged it (I-R30).
-    if (machine->cluster_level() >= kLevelOfLeaseAges && machine->lessor().size() > 0) {
+    if (machine->lessor().size() > 0) {
       FIRN_TRY(ApplyOffline(*machine, etcd::AgeLeases{}));
     }
     FIRN_TRY(BumpEtcdRevision(*machine, clock));
@@ -330,6 +330,31 @@ Result<Identity> IdentifyNode(const NodeSetup& setup) {
                identity.error().context +
                    ", and raft/VOTE has no copy of it; move this directory aside and rejoin the "
                    "cluster with an empty one, or restore an archive or a backup"};
+}
+
+// The manifest has the members, even if the table with the level is only in the archive.
+std::map<NodeId, Member> MembersBelowBaseLevel(const NodeSetup& setup) {
+  const std::shared_ptr<FileSystem>& files = setup.environment.files;
+  const auto vote = VoteFile::Open(*files, LogPath(setup));
+  const std::string path = StorePath(setup, vote ? (*vote)->record().store : kFirstStore);
+  const auto read_state = [&]() -> Result<ReplicaState> {
+    const auto source = MakeDirectorySource(files, files->CanonicalPath(path));
+    FIRN_TRY(source->Refresh());
+    FIRN_TRY_ASSIGN(const auto tree, source->ReadTree());
+    return DecodeReplicaState(tree->replica_state.value_or(""));
+  };
+  const auto read_level = [&]() -> Result<std::uint64_t> {
+    Options options = setup.engine;
+    options.read_only = true;
+    FIRN_TRY_ASSIGN(const auto store, Engine::Open(setup.environment, path, options));
+    FIRN_TRY_ASSIGN(const TracedRead row, store->Get(kClusterLevelKey, {}));
+    return DecodeClusterLevel(row.value.value_or(""));
+  };
+  Result<ReplicaState> state = read_state();
+  if (!state || state->members.size() < 2 || read_level().value_or(0) >= kBaseLevel) {
+    return {};
+  }
+  return std::move(state->members);
 }
 
 Result<bool> RestoreIdentity(const NodeSetup& setup, const Identity& identity) {

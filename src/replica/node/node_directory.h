@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -65,6 +66,9 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
 // Returns the node's identity, from VOTE if IDENTITY is damaged or missing. Changes nothing.
 // kNotFound if there is no node; kCorruption.
 Result<Identity> IdentifyNode(const NodeSetup& setup);
+// Returns the flushed members, unless the store is known to have reached kBaseLevel. Changes
+// nothing. Empty if the store cannot be read.
+std::map<NodeId, Member> MembersBelowBaseLevel(const NodeSetup& setup);
 // Writes IDENTITY again unless it holds `identity`. Returns whether it had to.
 Result<bool> RestoreIdentity(const NodeSetup& setup, const Identity& identity);
 

@@ -54,7 +54,6 @@ class HistoryReads : public testing::TestWithParam<int> {
 
   explicit HistoryReads(std::size_t memory_bytes = 64 << 20)
       : replica_(1, WithMemory(memory_bytes)) {
-    replica_.engine().for_replica().format().Allow(FormatLevel::kBlobFiles);
     Write(GetParam(), 1, 0);
     replica_.engine().Flush().value();
   }

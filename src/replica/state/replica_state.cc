@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The layout is in docs/internals/format/replica-state.md. Adding or removing a field needs a new
-// version. Version 2 adds the etcd fields and is written only once the etcd API was used, so that
-// earlier releases can read other clusters. Version 3 is written only while there is a revision
-// floor, and version 4 only during a joint membership change. Version 5 is written while a member
-// has peer URLs, version 6 once there is a stamp, and version 7 once there is a time.
+// version. Only the newest is written, and all are read.
 
 #include "replica/state/replica_state.h"
 
@@ -40,35 +37,13 @@ std::vector<NodeId> TakeIds(Decoder& in) {
   return ids;
 }
 
-// The oldest version that can hold the state.
-std::uint8_t VersionOf(const ReplicaState& state) {
-  if (state.time != UnixTime{0}) {
-    return kStateVersionWithTime;
-  }
-  if (state.stamp != Stamp{}) {
-    return kStateVersionWithStamp;
-  }
-  if (std::ranges::any_of(state.members,
-                          [](const auto& entry) { return !entry.second.peer_urls.empty(); })) {
-    return kStateVersionWithUrls;
-  }
-  if (state.membership.is_joint()) {
-    return kStateVersionJoint;
-  }
-  if (state.revision_floor != 0) {
-    return kStateVersionWithFloor;
-  }
-  return state.etcd != etcd::StoreState{} ? kStateVersionWithEtcd : kStateVersion;
-}
-
 }  // namespace
 
 std::string Encode(const ReplicaState& state) {
-  const std::uint8_t version = VersionOf(state);
   constexpr std::size_t kTypicalPartBytes = 112;  // For a member, and for the other fields.
   std::string out;
   out.reserve((state.members.size() + 1) * kTypicalPartBytes);
-  out.push_back(static_cast<char>(version));
+  out.push_back(static_cast<char>(kStateVersionWithTime));
   PutVarint(out, state.index.value);
   PutVarint(out, state.term.value);
   PutIds(out, state.membership.voters);
@@ -76,36 +51,26 @@ std::string Encode(const ReplicaState& state) {
   PutVarint(out, state.members.size());
   for (const auto& [id, member] : state.members) {
     PutVarint(out, id.value);
-    PutMember(out, member, version >= kStateVersionWithUrls);
+    PutMember(out, member, /*with_urls=*/true);
   }
   PutVarint(out, state.largest_node.value);
   PutVarint(out, state.clock_ms);
   PutLittle(out, state.checksum);
   PutVarint(out, state.min_log_segment.value);
-  if (version >= kStateVersionWithEtcd) {
-    PutVarint(out, state.etcd.revision);
-    PutVarint(out, state.etcd.sequence);
-    PutVarint(out, static_cast<std::uint64_t>(state.etcd.compacted) + 1);
-    PutVarint(out, state.etcd.compacted_sequence);
-    out.push_back(state.etcd.auth_enabled ? '\1' : '\0');
-    PutVarint(out, state.etcd.auth_revision);
-  }
-  if (version >= kStateVersionWithFloor) {
-    PutVarint(out, state.revision_floor);
-  }
-  if (version >= kStateVersionJoint) {
-    PutIds(out, state.membership.outgoing_voters);
-    PutIds(out, state.membership.next_learners);
-    out.push_back(state.membership.leaves_automatically ? '\1' : '\0');
-  }
-  if (version >= kStateVersionWithStamp) {
-    PutVarint(out, state.stamp.era);
-    PutVarint(out, static_cast<std::uint64_t>(state.stamp.time.count()));
-  }
-  if (version >= kStateVersionWithTime) {
-    PutVarint(out, static_cast<std::uint64_t>(state.time.count()));
-    PutVarint(out, static_cast<std::uint64_t>(state.time_floor.count()));
-  }
+  PutVarint(out, state.etcd.revision);
+  PutVarint(out, state.etcd.sequence);
+  PutVarint(out, static_cast<std::uint64_t>(state.etcd.compacted) + 1);
+  PutVarint(out, state.etcd.compacted_sequence);
+  out.push_back(state.etcd.auth_enabled ? '\1' : '\0');
+  PutVarint(out, state.etcd.auth_revision);
+  PutVarint(out, state.revision_floor);
+  PutIds(out, state.membership.outgoing_voters);
+  PutIds(out, state.membership.next_learners);
+  out.push_back(state.membership.leaves_automatically ? '\1' : '\0');
+  PutVarint(out, state.stamp.era);
+  PutVarint(out, static_cast<std::uint64_t>(state.stamp.time.count()));
+  PutVarint(out, static_cast<std::uint64_t>(state.time.count()));
+  PutVarint(out, static_cast<std::uint64_t>(state.time_floor.count()));
   return out;
 }
 

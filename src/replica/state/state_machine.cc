@@ -95,7 +95,7 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   std::unique_ptr<StateMachine> machine(
       new StateMachine(std::move(engine), std::move(sessions), std::move(state)));
   machine->database_ = std::move(database);
-  machine->SetClusterLevel(level.value.value_or(""));
+  machine->cluster_level_ = DecodeClusterLevel(level.value.value_or(""));
   machine->recorded_origin_ = DecodeOrigin(origin.value.value_or(""));
   const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
   for (; rows->valid(); rows->Next()) {
@@ -125,9 +125,7 @@ Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
   return {};
 }
 
-Result<StateMachine::Applied> StateMachine::Apply(
-    const LogEntry& entry, const ReadRetry& retry,
-    std::optional<std::chrono::microseconds> local_time) {
+Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const ReadRetry& retry) {
   FIRN_INVARIANT("I-R4", entry.index == state_.index.Next(), entry.index, state_.index);
   Applied applied;
   Group group;
@@ -149,8 +147,6 @@ Result<StateMachine::Applied> StateMachine::Apply(
     if (header.proposed_at) {
       state_.stamp = StampAfter(state_.stamp, *header.proposed_at);
       group.stamp = state_.stamp;
-    } else if (local_time && state_.stamp.era == 0) {
-      group.stamp = Stamp{.time = *local_time};
     }
     SetTime(header, group);
     group.recent_changes.BeginGroup(group.time, entry.data.size());
@@ -298,11 +294,11 @@ Result<Outcome> StateMachine::Run(const Command& command, Group& group) {
   return RunWrite(command, group);
 }
 
-// A command has no author if the submitting member saw authentication as disabled, or had not yet
-// applied kLevelOfAuthors.
+// A command has no author if the submitting member saw authentication as disabled, or ran an
+// earlier release at level 0. Some members have applied such a command, so the others must too.
 bool StateMachine::IsPermittedNow(const Author& author) const {
   if (author.auth_revision == 0) {
-    return !state_.etcd.auth_enabled || cluster_level_ < kLevelOfAuthors;
+    return !state_.etcd.auth_enabled || cluster_level_ == 0;
   }
   return author.auth_revision == state_.etcd.auth_revision;
 }
@@ -317,7 +313,7 @@ Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
   }
   FIRN_TRY_ASSIGN(const Outcome outcome, database_->Run(command, group));
   if (const auto level = std::exchange(group.cluster_level_row, std::nullopt)) {
-    SetClusterLevel(*level);
+    cluster_level_ = DecodeClusterLevel(*level);
   }
   if (const auto origin = std::exchange(group.origin_row, std::nullopt)) {
     recorded_origin_ = DecodeOrigin(*origin);
@@ -361,11 +357,6 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   return Outcome{.code = Outcome::Code::kApplied,
                  .revision = std::min(group.LastRevision(), revision_max),
                  .details = etcd::Encode(result)};
-}
-
-void StateMachine::SetClusterLevel(std::string_view row) {
-  cluster_level_ = DecodeClusterLevel(row);
-  engine_->for_replica().format().Allow(FormatLevelAt(cluster_level_));
 }
 
 Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipChange& change) {

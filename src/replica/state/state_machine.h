@@ -48,9 +48,7 @@ class StateMachine {
     bool has_read_disk = false;
   };
   // Applies the next entry, which must be kData. Errors are fatal: an entry cannot be skipped.
-  // The archive gets `local_time` for an entry of a cluster that has no stamps yet.
-  Result<Applied> Apply(const LogEntry& entry, const ReadRetry& retry = {},
-                        std::optional<std::chrono::microseconds> local_time = std::nullopt);
+  Result<Applied> Apply(const LogEntry& entry, const ReadRetry& retry = {});
   // Applies the next entry, which holds `change`. kCorruption if the change is impossible.
   Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
   // Applies the next entry, of any kind, for a caller that needs no outcomes.
@@ -95,7 +93,6 @@ class StateMachine {
 
   StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions, ReplicaState state);
 
-  void SetClusterLevel(std::string_view row);
   void SetTime(const GroupHeader& header, Group& group);
   Result<void> DeleteRowsBelowFloor(UnixTime now);
 

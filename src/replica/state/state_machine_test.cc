@@ -55,7 +55,6 @@ TEST(StateMachineConditions, ReadAValueOnlyToCompareIt) {
   Options options = ReplicaOptions();
   options.compression = Compression::kNone;
   Replayer replica(1, options);
-  replica.engine().for_replica().format().Allow(FormatLevel::kBlobFiles);
   LogWriter log;
   const std::string value(100'000, 'v');
   const std::uint64_t revision = replica.Apply(log.Group({WriteOf(PutOf("k", value))}))[0].revision;

@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "db/version/format_level.h"
 #include "firn/result.h"
 
 namespace firn {
@@ -30,8 +29,8 @@ struct RequestTag {
 };
 
 // Returns the id of a session that was opened at this revision. Every new cluster repeats the same
-// revisions, so from kLevelOfSessionOffsets on each cluster adds a random offset of its own. Such
-// ids lie above all ordinary revisions, and are still exact as doubles.
+// revisions, so each cluster adds a random offset of its own. Such ids lie above all ordinary
+// revisions, and are still exact as doubles. Old entries have offset 0.
 constexpr std::uint64_t SessionIdOf(std::uint64_t offset, std::uint64_t revision) {
   constexpr std::uint64_t kFirstId = std::uint64_t{1} << 52;
   return offset == 0 ? revision : kFirstId + (offset + revision) % kFirstId;
@@ -64,12 +63,11 @@ struct Command {
     kOpenSession = 2,
     kCloseSession = 3,
     kEtcd = 4,
-    kDeleteRange = 6,  // Requires kLevelOfRangeDeletes. 5 marks an author.
-    // These require kLevelOfTransactions.
+    kDeleteRange = 6,  // 5 marks an author.
     kCommit = 7,
     kKeyspace = 8,
     kHold = 9,         // The leader answers it without an entry.
-    kCommitList = 11,  // Requires kLevelOfCommitLists. 10 marks a session's offset.
+    kCommitList = 11,  // 10 marks a session's offset.
   };
 
   Kind kind = Kind::kWrite;
@@ -142,38 +140,27 @@ struct GroupHeader {
   std::uint64_t elapsed_ms = 0;  // Leader time since its previous group; capped.
   // Lets commands write more rows than the entry's own revision range allows.
   bool is_wide = false;
-  std::optional<LeaderTime> proposed_at{};  // Requires kLevelOfStamps.
-  // Requires `proposed_at` and kLevelOfTransactions. Commits and keyspace commands need it.
+  std::optional<LeaderTime> proposed_at{};  // Old entries lack it.
+  // Requires `proposed_at`. Commits and keyspace commands need it.
   std::optional<ClusterTime> time{};
 };
 
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
-// absent), written once every member reports support. From then on the log may use that level's
-// features (docs/internals/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 10;  // The highest that this release supports.
-inline constexpr std::uint64_t kLevelOfAuthors = 1;
-inline constexpr std::uint64_t kLevelOfWideGroups = 1;
-inline constexpr std::uint64_t kLevelOfJointChanges = 1;
-inline constexpr std::uint64_t kLevelOfPings = 1;
-inline constexpr std::uint64_t kLevelOfPeerUrls = 1;
-inline constexpr std::uint64_t kLevelOfBlobFiles = ClusterLevelOf(FormatLevel::kBlobFiles);
-inline constexpr std::uint64_t kLevelOfRangeDeletes = 3;
-inline constexpr std::uint64_t kLevelOfLeaseAges = 4;
-inline constexpr std::uint64_t kLevelOfUndonePuts = 4;  // Imports may set `marks_undone_puts`.
-inline constexpr std::uint64_t kLevelOfStamps = 5;
-inline constexpr std::uint64_t kLevelOfRowLoads = 5;  // See ColdRowGate.
-inline constexpr std::uint64_t kLevelOfDenseTables = ClusterLevelOf(FormatLevel::kDenseTables);
-inline constexpr std::uint64_t kLevelOfTransactions = 7;
-inline constexpr std::uint64_t kLevelOfSessionOffsets = 8;
-inline constexpr std::uint64_t kLevelOfOrigins = 8;
-inline constexpr std::uint64_t kLevelOfCommitLists = 9;
-inline constexpr std::uint64_t kLevelOfWideCommits = 9;
-inline constexpr std::uint64_t kLevelOfLoans = 9;
-inline constexpr std::uint64_t kLevelOfTokenUses = 10;
-inline constexpr std::uint64_t kLevelOfKeyMarks = 10;
+// absent), and never falls (docs/internals/format/replica-state.md, "Cluster level").
+//
+// The level of release 0.6.0. A member takes no command before it has applied this one (LevelGate),
+// so no other code needs to ask for it.
+inline constexpr std::uint64_t kBaseLevel = 9;
+// The level of this release. Below it, a member writes and sends only what 0.6.0 applies alike.
+inline constexpr std::uint64_t kClusterLevel = 10;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";
+// The row with the time at which the level reached kClusterLevel. Tokens that have no signed
+// deadline count from then.
+inline constexpr std::string_view kTokensSinceKey =
+    "\xff\xff\xff\xff"
+    "t";
 // Returns the operation that sets the level, for a kWrite command.
 std::string EncodeClusterLevel(std::uint64_t level);
 // Decodes the row's value. Returns 0 if it is malformed.

@@ -4,8 +4,8 @@
 // cluster from one parent, so two clusters share an ancestor exactly if they have the same origin.
 // Clients use it to tell a restore from an unrelated cluster at a reused address (I-L5).
 //
-// The origin is a row, which backups and archives carry along. It is written with
-// kLevelOfOrigins. Without the row, only a cluster that was never restored knows its origin.
+// The origin is a row, which backups and archives carry along. It is written with the
+// cluster level. Without the row, only a cluster that was never restored knows its origin.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A wide commit is a write or a database command with more operations than the revisions of one
-// entry allow. It gets a wide group to itself, and needs kLevelOfWideCommits
+// entry allow. It gets a wide group to itself
 // (docs/internals/format/raft-log.md, "Wide commits"). The driver's thread calls these pure
 // functions, so none decodes more than kGroupOperationsMax operations of a write or a commit.
 #pragma once

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/access/access_control.h"
 
-#include <openssl/crypto.h>
-
 #include <utility>
 
 #include "base/check.h"
@@ -33,18 +31,6 @@ std::optional<TokenClaims> VerifyJwt(const JwtCodec& jwt, const std::string& tok
     ++claims->auth_revision;
   }
   return claims;
-}
-
-std::optional<TokenClaims> VerifyLegacyToken(const std::string& token,
-                                             const etcd::AuthState& state) {
-  std::string user = token.substr(0, token.rfind('.'));
-  if (!state.users.contains(user)) {
-    return std::nullopt;
-  }
-  const std::string expected = MakeLegacyToken(state, user);
-  const bool is_valid = expected.size() == token.size() &&
-                        CRYPTO_memcmp(expected.data(), token.data(), token.size()) == 0;
-  return is_valid ? std::optional(TokenClaims{.user = std::move(user)}) : std::nullopt;
 }
 
 Access AccessWithoutUsers(const Credentials& caller) {
@@ -92,8 +78,7 @@ const TokenClaims* AccessControl::FindClaims(const std::string& token, std::uint
   if (!generation) {
     return nullptr;
   }
-  const Basis basis{
-      .revision = revision, .generation = *generation, .is_raised = level_.is_raised()};
+  const Basis basis{.revision = revision, .generation = *generation};
   if (copy.basis != basis || copy.tokens.size() > kVerifiedPerThreadMax) {
     copy = {.basis = basis, .tokens = {}};
   }
@@ -192,8 +177,7 @@ Access AccessControl::AccessByClaims(const TokenClaims& claims, const Known& kno
 Result<std::optional<TokenClaims>> AccessControl::ClaimsOf(const std::string& token,
                                                            const Known& known) const {
   FIRN_TRY_ASSIGN(const std::uint64_t generation, keys_.Generation());
-  const Basis basis{
-      .revision = known.revision, .generation = generation, .is_raised = level_.is_raised()};
+  const Basis basis{.revision = known.revision, .generation = generation};
   {
     MutexLock lock(verified_mutex_);
     if (verified_.basis != basis) {
@@ -204,9 +188,6 @@ Result<std::optional<TokenClaims>> AccessControl::ClaimsOf(const std::string& to
     }
   }
   FIRN_TRY_ASSIGN(std::optional<TokenClaims> claims, Verify(token, known));
-  if (!claims && !basis.is_raised && !tokens_.jwt) {
-    claims = VerifyLegacyToken(token, *known.state);
-  }
   MutexLock lock(verified_mutex_);
   if (claims && verified_.basis == basis) {
     if (verified_.tokens.size() >= kVerifiedMax) {
@@ -258,9 +239,6 @@ Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
                               .expires = expires,
                               .auth_revision = replica_.etcd().state.auth_revision,
                               .login = LoginDigest(state, user)});
-  }
-  if (!level_.is_raised() && !level_.Raise()) {
-    return MakeLegacyToken(state, user);
   }
   std::string expiry;
   if (tokens_.ttl.count() != 0) {

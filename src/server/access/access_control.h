@@ -26,7 +26,6 @@
 #include "server/access/credentials.h"
 #include "server/access/idle_tokens.h"
 #include "server/access/jwt.h"
-#include "server/member/cluster_level.h"
 
 namespace firn::server {
 
@@ -41,13 +40,9 @@ class AccessControl {
     bool has_peer_ca = false;
   };
   // The referenced objects must outlive this one.
-  AccessControl(const Replica& replica, cluster::NodeKeys& keys, ClusterLevel& level,
-                IdleTokens& idle_tokens, TokenOptions tokens)
-      : replica_(replica),
-        keys_(keys),
-        level_(level),
-        idle_tokens_(idle_tokens),
-        tokens_(std::move(tokens)) {}
+  AccessControl(const Replica& replica, cluster::NodeKeys& keys, IdleTokens& idle_tokens,
+                TokenOptions tokens)
+      : replica_(replica), keys_(keys), idle_tokens_(idle_tokens), tokens_(std::move(tokens)) {}
 
   // Cheap.
   bool is_on() const { return replica_.is_auth_enabled(); }
@@ -67,9 +62,8 @@ class AccessControl {
   // Returns the current users and roles.
   Result<std::shared_ptr<const etcd::AuthState>> State() const FIRN_EXCLUDES(mutex_);
 
-  // `user` must exist in `state`. Blocks on the cluster for this node's first token, and while any
-  // member runs an older release: worker threads only. May fail with kBusy, kCorruption or kIo,
-  // or like JwtCodec::Sign.
+  // `user` must exist in `state`. Blocks on the cluster for this node's first token: worker threads
+  // only. May fail with kBusy, kCorruption or kIo, or like JwtCodec::Sign.
   Result<std::string> IssueToken(const etcd::AuthState& state, const std::string& user) const;
 
  private:
@@ -81,7 +75,6 @@ class AccessControl {
   struct Basis {
     std::uint64_t revision = 0;    // Auth revision.
     std::uint64_t generation = 0;  // See NodeKeys::Generation.
-    bool is_raised = false;        // Raising the cluster level invalidates legacy tokens.
 
     friend bool operator==(const Basis&, const Basis&) = default;
   };
@@ -115,7 +108,6 @@ class AccessControl {
 
   const Replica& replica_;
   cluster::NodeKeys& keys_;
-  ClusterLevel& level_;
   IdleTokens& idle_tokens_;
   const TokenOptions tokens_;
   mutable Mutex mutex_;

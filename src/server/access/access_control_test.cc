@@ -6,10 +6,12 @@
 #include <firn/database.h>
 #include <grpcpp/impl/codegen/client_unary_call.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
+#include <openssl/hmac.h>
 
 #include <array>
 #include <filesystem>
 
+#include "base/text/hex.h"
 #include "base/wait_testing.h"
 #include "etcd/rpc.pb.h"
 #include "net/client_listener.h"
@@ -279,32 +281,13 @@ TEST_F(UsersTest, TokenCannotBeForgedFromStoreContents) {
   Start();
   const std::string token = LogIn("root", "root");
   EXPECT_TRUE(IsRoots(*server_, token));
-  EXPECT_FALSE(IsRoots(*server_, MakeLegacyToken(state, "root")));
-}
-
-TEST_F(UsersTest, IssuesLegacyTokensInMixedVersionCluster) {
-  // With etcd's API, the node would raise the cluster level before the member is added.
-  const std::string etcd_listen = std::exchange(config_.etcd_listen, "");
-  Start();
-  Put("warm", "up");
-  const auto silent = net::ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
-  v1::AddMemberRequest request;
-  request.set_directory_id("0123456789abcdef");
-  request.set_peer_address(silent->address());
-  request.set_client_address(silent->address());
-  v1::AddMemberResponse response;
-  grpc::ClientContext context;
-  ASSERT_TRUE(cluster_->AddMember(&context, request, &response).ok());
-  server_.reset();
-  config_.etcd_listen = etcd_listen;
-  Start();
-  Put("warm", "up");
-  EnableUsers();
-  const std::string token = LogIn("root", "root");
-  EXPECT_FALSE(DecodeUserToken(token)) << token;
-  EXPECT_TRUE(IsRoots(*server_, token));
-  EXPECT_FALSE(
-      std::filesystem::exists(config_.data + "/" + std::string(cluster::kNodeKeyFileName)));
+  // The form of the first releases, which needs only the store.
+  const std::string sealed = state.users["root"].password_hash + '\0' + "root";
+  std::array<unsigned char, 32> mac{};
+  HMAC(EVP_sha256(), state.nonce.data(), static_cast<int>(state.nonce.size()),
+       reinterpret_cast<const unsigned char*>(sealed.data()), sealed.size(), mac.data(), nullptr);
+  EXPECT_FALSE(IsRoots(
+      *server_, "root." + text::Hex({reinterpret_cast<const char*>(mac.data()), mac.size()})));
 }
 
 TEST_F(UsersTest, RejectsPasswordsThatWouldBeTruncated) {

@@ -106,8 +106,7 @@ void AccessGuard::Admit(Question question, TaskRunner& runner, Then then) const 
   if (!is_on() && question.credentials.is_trusted) {
     return then({});
   }
-  const bool is_checked_in_log = rule.freshness == AuthFreshness::kLog &&
-                                 (dialect_.is_checked_by_every_release || setup_.level.is_raised());
+  const bool is_checked_in_log = rule.freshness == AuthFreshness::kLog;
   const bool may_admit_locally =
       !question.has_changed && (is_checked_in_log || MayBeStale(question));
   const bool is_local = !question.has_changed && IsQuorumOptional(rule.freshness) &&

@@ -21,7 +21,6 @@
 #include "server/access/access_log.h"
 #include "server/access/access_rule.h"
 #include "server/access/task_runner.h"
-#include "server/member/cluster_level.h"
 
 namespace firn::server {
 
@@ -46,7 +45,6 @@ class AccessGuard {
     const AccessControl& control;
     const cluster::NodeProofs& proofs;
     OwnedLane& workers;
-    const ClusterLevel& level;
     StatusWatch& status_watch;
     AccessLog& log;
   };
@@ -55,8 +53,6 @@ class AccessGuard {
     rpc::RpcStatus (*status_of_denial)(const GuardedMethod&, const Access&, Access::Denial);
     rpc::RpcStatus (*status_of_failed_read)(CommandStatus, const Replica&);
     rpc::RpcStatus (*status_of_store_error)(const Error&);
-    // Whether members on older releases also check the auth revision when they apply a command.
-    bool is_checked_by_every_release;
   };
   AccessGuard(const Setup& setup, const Dialect& dialect) : setup_(setup), dialect_(dialect) {}
 

@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "db/engine.h"
-#include "server/member/cluster_level.h"
+#include "replica/types/command.h"
 #include "wal/operations.h"
 
 namespace firn::server {

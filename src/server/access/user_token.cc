@@ -3,7 +3,6 @@
 #include "server/access/user_token.h"
 
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include <array>
 #include <charconv>
@@ -83,16 +82,6 @@ std::string LoginDigest(const etcd::AuthState& state, const std::string& user) {
   FIRN_CHECK(
       EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, EVP_sha256(), nullptr) == 1);
   return text::Hex({reinterpret_cast<const char*>(digest.data()), 16});
-}
-
-std::string MakeLegacyToken(const etcd::AuthState& state, const std::string& user) {
-  const std::string sealed = state.users.find(user)->second.password_hash + '\0' + user;
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned int length = 0;
-  HMAC(EVP_sha256(), state.nonce.data(), static_cast<int>(state.nonce.size()),
-       reinterpret_cast<const unsigned char*>(sealed.data()), sealed.size(), digest.data(),
-       &length);
-  return user + "." + text::Hex({reinterpret_cast<const char*>(digest.data()), length});
 }
 
 }  // namespace firn::server

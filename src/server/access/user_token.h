@@ -32,8 +32,4 @@ std::string SignedBytes(const etcd::AuthState& state, const std::string& user);
 // Binds a JWT to the user's password and to this cluster's nonce, and reveals neither.
 std::string LoginDigest(const etcd::AuthState& state, const std::string& user);
 
-// Builds a legacy token, USER.MAC, keyed by a secret in the store. Used while any member runs a
-// release without node keys. The user must exist.
-std::string MakeLegacyToken(const etcd::AuthState& state, const std::string& user);
-
 }  // namespace firn::server

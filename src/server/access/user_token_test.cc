@@ -42,14 +42,5 @@ TEST(UserToken, TheSignatureCoversUserPasswordAndNonce) {
   EXPECT_NE(ann, SignedBytes(state, "ann"));
 }
 
-// Members on older releases must accept this format.
-TEST(UserToken, LegacyFormatIsStable) {
-  etcd::AuthState state;
-  state.users["root"] = {.password_hash = "hash", .roles = {}};
-  state.nonce = "secret";
-  EXPECT_EQ(MakeLegacyToken(state, "root"),
-            "root.1ec29de3f9307adce2e45aaea6e87efeff325259f1c6da4e9deeb28274ff61f5");
-}
-
 }  // namespace
 }  // namespace firn::server::user_token_test

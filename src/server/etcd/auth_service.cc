@@ -185,12 +185,9 @@ bool IsRange(std::string_view key, std::string_view end) {
 void AnswerAuthEnable(EtcdAuthService& service, CallContext& call,
                       const etcdserverpb::AuthEnableRequest&,
                       etcdserverpb::AuthEnableResponse& response) {
-  service.workers.Submit([&service, &call, &response] {
-    service.level.Raise();  // Signs even the first tokens, if all members support it.
-    const auto nonce = std::make_shared<const std::string>(
-        RandomBytes(kNonceBytes) + etcd::BigEndian(service.replica.etcd().state.auth_revision));
-    Change(service, call, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
-  });
+  const auto nonce = std::make_shared<const std::string>(
+      RandomBytes(kNonceBytes) + etcd::BigEndian(service.replica.etcd().state.auth_revision));
+  Change(service, call, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
 }
 
 void AnswerAuthDisable(EtcdAuthService& service, CallContext& call,

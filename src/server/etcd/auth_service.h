@@ -13,7 +13,6 @@
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/login_throttle.h"
 #include "server/etcd/password_workers.h"
-#include "server/member/cluster_level.h"
 #include "server/service/method.h"
 
 namespace firn::server {
@@ -24,7 +23,6 @@ struct EtcdAuthService {
   EtcdNode& node;
   Replica& replica;
   OwnedLane& workers;
-  ClusterLevel& level;
   const AccessControl& access;
   AccessLog& access_log;
   PasswordWorkers& passwords;

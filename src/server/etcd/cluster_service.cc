@@ -85,9 +85,6 @@ rpc::RpcStatus ErrorOf(const MembershipReply& reply) {
 template <typename Response>
 rpc::RpcStatus ChangeAndList(EtcdClusterService& service, const MembershipRequest& request,
                              Response& response) {
-  if (!request.member.peer_urls.empty()) {
-    service.level.Raise();  // If that fails, the change is refused.
-  }
   const MembershipReply reply = service.change_at_leader(request);
   if (reply.status != CommandStatus::kDone) {
     return ErrorOf(reply);

@@ -10,7 +10,6 @@
 #include "peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
-#include "server/member/cluster_level.h"
 #include "server/member/status_watch.h"
 #include "server/service/method.h"
 
@@ -23,7 +22,6 @@ struct EtcdClusterService {
   Replica& replica;
   OwnedLane& workers;
   StatusWatch& status_watch;
-  ClusterLevel& level;
   const PeerTransport& peers;
   // Forwards a membership change to the leader. Blocks.
   const std::function<MembershipReply(const MembershipRequest&)> change_at_leader;

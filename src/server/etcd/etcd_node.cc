@@ -102,8 +102,7 @@ void EtcdNode::SubmitWithinQuota(TaskRunner& runner, std::string command,
                                  std::uint64_t auth_revision,
                                  std::function<void(const EtcdOutcome&)> then) {
   const std::uint64_t bytes = command.size();
-  const bool may_raise = setup_.level.is_raised() &&
-                         !setup_.replica.etcd().state.HasAlarm(etcd::Alarm::Type::kNoSpace);
+  const bool may_raise = !setup_.replica.etcd().state.HasAlarm(etcd::Alarm::Type::kNoSpace);
   auto proceed = [this, &runner, command = std::move(command), auth_revision, may_raise,
                   then = std::move(then)](bool is_admitted) mutable {
     if (is_admitted) {

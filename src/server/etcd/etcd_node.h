@@ -21,7 +21,6 @@
 #include "server/config/limits.h"
 #include "server/etcd/quota.h"
 #include "server/member/availability.h"
-#include "server/member/cluster_level.h"
 #include "server/service/call_context.h"
 
 namespace firn::server {
@@ -37,7 +36,6 @@ class EtcdNode {
     Replica& replica;
     const Limits& limits;
     const Availability& availability;
-    const ClusterLevel& level;
     OwnedLane& workers;
     const Clock& clock;
     EtcdMeasurements& measurements;

@@ -15,8 +15,7 @@ constexpr AccessGuard::Dialect kEtcdDialect{
                            Access::Denial denial) { return StatusOf(denial); },
     .status_of_failed_read = [](CommandStatus status,
                                 const Replica&) { return EtcdStatusOf(status); },
-    .status_of_store_error = [](const Error& error) { return EtcdStatusOf(error); },
-    .is_checked_by_every_release = true};
+    .status_of_store_error = [](const Error& error) { return EtcdStatusOf(error); }};
 
 }  // namespace
 
@@ -26,7 +25,6 @@ EtcdServices::EtcdServices(ApiRuntime& runtime, const Setup& setup)
       node_({.replica = runtime.replica,
              .limits = runtime.limits,
              .availability = runtime.availability,
-             .level = runtime.level,
              .workers = runtime.workers,
              .clock = runtime.clock,
              .measurements = runtime.measured.timings.replica.etcd}),
@@ -51,7 +49,6 @@ EtcdServices::EtcdServices(ApiRuntime& runtime, const Setup& setup)
                .replica = runtime.replica,
                .workers = runtime.workers,
                .status_watch = runtime.status_watch,
-               .level = runtime.level,
                .peers = runtime.peers,
                .change_at_leader = setup.change_at_leader},
       maintenance_{.node = node_,
@@ -60,14 +57,12 @@ EtcdServices::EtcdServices(ApiRuntime& runtime, const Setup& setup)
                    .workers = runtime.workers,
                    .copying = runtime.copying,
                    .status_watch = runtime.status_watch,
-                   .level = runtime.level,
                    .streams = runtime.streams,
                    .registry = runtime.snapshots,
                    .key_mark = runtime.key_mark},
       auth_{.node = node_,
             .replica = runtime.replica,
             .workers = runtime.workers,
-            .level = runtime.level,
             .access = runtime.access,
             .access_log = runtime.measured.access_log,
             .passwords = passwords_,

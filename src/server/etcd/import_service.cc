@@ -25,9 +25,8 @@ void AnswerImport(EtcdImportService& service, CallContext& call, const v1::Impor
     return call.End(
         {rpc::RpcCode::kInvalidArgument, "invalid import command: use `firn etcd import`"});
   }
-  // The client has no say, because older members misread the flag.
   if (auto* imported = std::get_if<etcd::Import>(&decoded->command)) {
-    imported->marks_undone_puts = service.replica.cluster_level() >= kLevelOfUndonePuts;
+    imported->marks_undone_puts = true;
   }
   service.node.Submit(call, decoded->command, [&call, &response](const EtcdOutcome& outcome) {
     if (outcome.result.error != etcd::TxnError::kNone) {

@@ -14,9 +14,8 @@ constexpr const char* kSessionMetadata = "firn-session";
 }  // namespace
 
 void EndLogin(Replica& replica, CallContext& call, const Author& user) {
-  // Without an offset, OpenSession must first try to raise the cluster level.
   const std::uint64_t offset = SessionOffsetOf(replica);
-  if (call.Metadata(kSessionMetadata) != "open" || offset == 0) {
+  if (call.Metadata(kSessionMetadata) != "open") {
     return call.End(rpc::RpcStatus{});
   }
   const auto end = [&call, offset](const CommandReply& reply) {

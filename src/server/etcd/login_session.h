@@ -3,8 +3,8 @@
 // Opens a session of firn.v1 as part of a login (docs/reference/protocol.md, "Start in one round
 // trip"). OpenSession needs the login's token, so it would cost the client another round trip.
 //
-// The session is optional: if it cannot be opened, the login succeeds without it, as on a member of
-// an earlier release. The client then calls OpenSession, which reports the cause.
+// The session is optional: if it cannot be opened, the login succeeds without it. The client
+// then calls OpenSession, which reports the cause.
 #pragma once
 
 #include "replica/replica.h"

@@ -41,8 +41,6 @@ Denial AuthorizeAlarm(const AccessQuery& query, const etcdserverpb::AlarmRequest
 }
 
 constexpr std::chrono::seconds kTransferTimeout{5};
-// The leader of a new cluster raises the level in the background.
-constexpr std::chrono::seconds kClusterLevelTimeout{3};
 
 // Hashes all keys at a revision, identically on every service. An empty store's hash is nonzero,
 // because clients treat 0 as missing.
@@ -175,11 +173,6 @@ void ListAlarms(EtcdMaintenanceService& service, CallContext& call, etcdserverpb
 
 void SubmitAlarm(EtcdMaintenanceService& service, CallContext& call, const etcd::SetAlarm& change,
                  etcdserverpb::AlarmResponse& response) {
-  if (!service.level.is_raised()) {
-    return call.End({rpc::RpcCode::kFailedPrecondition,
-                     "etcdserver: not capable: alarms need every member's support; upgrade all "
-                     "members, and start or remove those that are down"});
-  }
   service.node.Submit(
       call, change, [&service, &call, change, &response](const EtcdOutcome& outcome) {
         if (outcome.status.ok() && outcome.result.error == etcd::TxnError::kNone) {
@@ -211,16 +204,7 @@ void AnswerAlarm(EtcdMaintenanceService& service, CallContext& call,
   const etcd::SetAlarm change{.alarm = {.member = request.memberid(),
                                         .type = static_cast<etcd::Alarm::Type>(request.alarm())},
                               .is_active = request.action() == AlarmRequest::ACTIVATE};
-  const auto submit = [&service, &call, change, &response] {
-    SubmitAlarm(service, call, change, response);
-  };
-  if (service.level.is_raised()) {
-    return submit();
-  }
-  service.status_watch.Await(
-      {.holds = [&service](const ReplicaStatus&) { return service.level.is_raised(); },
-       .limit = kClusterLevelTimeout,
-       .done = [&call, submit](bool, const ReplicaStatus&) { call.Post(submit); }});
+  SubmitAlarm(service, call, change, response);
 }
 
 void AnswerDefragment(EtcdMaintenanceService& service, CallContext& call,

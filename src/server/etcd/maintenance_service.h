@@ -10,7 +10,6 @@
 #include "replica/replica.h"
 #include "server/config/limits.h"
 #include "server/etcd/etcd_node.h"
-#include "server/member/cluster_level.h"
 #include "server/member/shared_key_mark.h"
 #include "server/member/snapshot_registry.h"
 #include "server/member/status_watch.h"
@@ -30,7 +29,6 @@ struct EtcdMaintenanceService {
   OwnedLane& workers;
   OwnedLane& copying;  // Backups and snapshots, part by part.
   StatusWatch& status_watch;
-  ClusterLevel& level;
   StreamWatch& streams;
   SnapshotRegistry& registry;
   const SharedKeyMark& key_mark;

@@ -161,14 +161,7 @@ void BeginChange(const MemberChange& change, const MembershipOrError& validated)
       return call.End(StatusOf(*refusal));
     }
   }
-  if (is_leader && request.replaces != NodeId{}) {
-    service.workers.Submit([change, request] {
-      change.service.level.Raise();  // If that fails, the replica refuses the joint change.
-      ProposeChange(change, request);
-    });
-  } else {
-    ProposeChange(change, request);
-  }
+  ProposeChange(change, request);
 }
 
 void AnswerAddMember(ClusterService& service, CallContext& call,

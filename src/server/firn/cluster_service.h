@@ -18,7 +18,6 @@
 #include "server/access/access_control.h"
 #include "server/config/limits.h"
 #include "server/member/availability.h"
-#include "server/member/cluster_level.h"
 #include "server/member/shared_key_mark.h"
 #include "server/member/status_watch.h"
 #include "server/service/method.h"
@@ -60,7 +59,6 @@ struct ClusterService {
   const Availability& availability;
   OwnedLane& workers;
   StatusWatch& status_watch;
-  ClusterLevel& level;
   const cluster::NodeProofs& proofs;
   cluster::MembershipRunner& membership;
   const Clock& clock;

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "replica/types/held_reply.h"
-#include "server/firn/level_wait.h"
 #include "server/firn/span_access.h"
 #include "server/member/replica_failure.h"
 
@@ -27,7 +26,7 @@ void SubmitHold(Replica& replica, const Access& access, const HoldCommand& hold,
 }  // namespace
 
 void SendHoldUpdate(Replica& replica, const Access& access, const HoldCommand& hold) {
-  if (hold.id != 0 && replica.cluster_level() >= kLevelOfTransactions) {
+  if (hold.id != 0) {
     SubmitHold(replica, access, hold, [](const CommandReply&) {});
   }
 }
@@ -85,7 +84,7 @@ void HoldRequest::ChooseSpans(KeyspaceNames verified) {
 void HoldRequest::Finish(const PinnedState&) {
   if (hold_.spans.empty()) {
     call().Post([this] { then_({}); });
-  } else if (RequireLevel(service_, call(), Command::Kind::kHold)) {
+  } else {
     Submit();
   }
 }

@@ -10,7 +10,6 @@
 #include "replica/replica.h"
 #include "server/config/limits.h"
 #include "server/member/availability.h"
-#include "server/member/cluster_level.h"
 #include "server/member/snapshot_registry.h"
 #include "server/service/call_context.h"
 
@@ -22,7 +21,6 @@ struct KeyService {
   Replica& replica;
   const Limits& limits;
   const Availability& availability;
-  ClusterLevel& level;
   OwnedLane& workers;
   const Clock& clock;
   RelayPort& relay;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One call of DatabaseService.Keyspace. It reads first, so a request that changes nothing needs no
-// write access, no log entry and no cluster level. After a write, it reads the result.
+// write access and no log entry. After a write, it reads the result.
 #pragma once
 
 #include <optional>

@@ -5,17 +5,12 @@
 #include <utility>
 #include <variant>
 
-#include "server/firn/level_wait.h"
 #include "server/member/session_offset.h"
 
 namespace firn::server {
 
 void OpenSessionCall::Start() {
   offset_ = SessionOffsetOf(service_.replica);
-  if (offset_ == 0 && !std::exchange(has_tried_level_, true) &&
-      !service_.level.DeferIfObstructed(kLevelOfSessionOffsets)) {
-    return TryLevel(service_, call_, kLevelOfSessionOffsets);
-  }
   auto write = std::get<ValidatedWrite>(Validate(request_, service_.limits));
   write.tag.sequence = offset_;
   Submit(service_, call_, std::move(write));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One call of KVService.OpenSession. The session gets an id that no other cluster issues (I-S17).
-// That needs kLevelOfSessionOffsets, so the call first tries to raise the cluster level.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +26,6 @@ class OpenSessionCall final : public PendingWrite {
   const KeyService& service_;
   const v1::OpenSessionRequest& request_;
   v1::OpenSessionResponse& response_;
-  bool has_tried_level_ = false;
   std::uint64_t offset_ = 0;
 };
 

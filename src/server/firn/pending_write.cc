@@ -7,7 +7,6 @@
 #include "db/engine.h"
 #include "replica/state/session_key.h"
 #include "replica/types/held_reply.h"
-#include "server/firn/level_wait.h"
 #include "server/member/replica_failure.h"
 
 namespace firn::server {
@@ -21,12 +20,9 @@ void PendingWrite::Submit(const KeyService& service, CallContext& call, WriteOrE
   call_ = &call;
   write_ = std::get<ValidatedWrite>(std::move(write));
   is_fence_ = is_fence || write_.kind == Command::Kind::kCloseSession;
-  if (RequireLevel(service, call, write_.kind) &&
-      RequireLevelForSize(service, call, write_.AsCommand({}))) {
-    const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
-    const bool may_forward = call.Metadata("firn-forward") != "no";
-    service.replica.Submit(write_.AsCommand(author), may_forward, *this);
-  }
+  const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
+  const bool may_forward = call.Metadata("firn-forward") != "no";
+  service.replica.Submit(write_.AsCommand(author), may_forward, *this);
 }
 
 void PendingWrite::Reject(RpcError error) {

@@ -10,12 +10,10 @@
 
 namespace firn::server {
 
-// Returns the offset for SessionIdOf, or 0 below kLevelOfSessionOffsets.
+// Returns the offset for SessionIdOf.
 inline std::uint64_t SessionOffsetOf(const Replica& replica) {
   // Some bits of a cluster's id come from etcd's token, and are not random.
-  return replica.cluster_level() >= kLevelOfSessionOffsets
-             ? Mix64(0, replica.identity().cluster) | 1
-             : 0;
+  return Mix64(0, replica.identity().cluster) | 1;
 }
 
 }  // namespace firn::server

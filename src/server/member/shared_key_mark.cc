@@ -64,7 +64,7 @@ SharedKeyMark::SharedKeyMark(cluster::BlockingReplica blocking, OwnedLane& worke
 rpc::MetadataList SharedKeyMark::TrailersAfter(bool reads_row) const {
   const Replica& replica = blocking_.replica;
   bool is_due = false;
-  if (!is_set_ && reads_row && replica.cluster_level() >= kLevelOfKeyMarks) {
+  if (!is_set_ && reads_row && replica.cluster_level() >= kClusterLevel) {
     const Result<KeyMarks> marks = ReadKeyMarks(replica);
     is_due = !marks || marks->PassTo(replica.identity().directory);
   }
@@ -73,7 +73,7 @@ rpc::MetadataList SharedKeyMark::TrailersAfter(bool reads_row) const {
 
 void SharedKeyMark::MaybeShareInBackground() {
   const std::chrono::nanoseconds now = blocking_.scheduler.clock().Now();
-  if (now < due_at_ || blocking_.replica.cluster_level() < kLevelOfKeyMarks ||
+  if (now < due_at_ || blocking_.replica.cluster_level() < kClusterLevel ||
       blocking_.replica.etcd().leader == NodeId{} || is_busy_.exchange(true)) {
     return;
   }

@@ -17,5 +17,5 @@ if(FIRN_TESTS)
     ../firn/backup_test.cc ../firn/kv_service_test.cc ../firn/member_authority_test.cc
     ../firn/operator_validation_test.cc ../firn/page_token_test.cc ../firn/scan_pins_test.cc
     ../firn/scan_test.cc ../firn/usage_test.cc ../firn/write_validation_test.cc
-    ../member/cluster_level_test.cc ../member/rpc_error_test.cc ../member/status_watch_test.cc)
+    ../member/rpc_error_test.cc ../member/status_watch_test.cc)
 endif()

@@ -5,20 +5,6 @@
 
 namespace firn::server {
 
-namespace {
-
-MemberLevels::Connections IncomingConnectionsOf(const PeerTransport& peers) {
-  MemberLevels::Connections connections;
-  for (const auto& [peer, traffic] : peers.Statistics().by_peer) {
-    if (peers.ReachOf(peer).has_incoming) {
-      connections[peer] = traffic.receive_failures;  // Counts the connections before this one.
-    }
-  }
-  return connections;
-}
-
-}  // namespace
-
 ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
     : ServedNode(node),
       snapshots(clock, replica.identity().node,
@@ -36,21 +22,12 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
                 .timeout = std::chrono::seconds(3),
                 .is_stopping = [this] { return availability.is_stopping(); }},
                workers, directory, options.has_archive, options.on_key_mark),
-      level({.replica = replica,
-             .scheduler = scheduler,
-             .clock = clock,
-             .workers = workers,
-             .ask = options.probe_level,
-             .connections = [this] { return IncomingConnectionsOf(peers); },
-             .is_stopping = [this] { return availability.is_stopping(); },
-             .serves_etcd = options.serves_etcd,
-             .has_archive = options.has_archive || key_mark.is_set()}),
       idle_tokens({.replica = replica,
                    .scheduler = scheduler,
                    .timeout = std::chrono::seconds(3),
                    .is_stopping = [this] { return availability.is_stopping(); }},
                   workers, options.tokens.ttl),
-      access(replica, keys, level, idle_tokens, options.tokens) {}
+      access(replica, keys, idle_tokens, options.tokens) {}
 
 ApiRuntime::~ApiRuntime() { DrainLanes(); }
 
@@ -59,7 +36,6 @@ AccessGuard::Setup ApiRuntime::GuardSetup() {
           .control = access,
           .proofs = proofs,
           .workers = workers,
-          .level = level,
           .status_watch = status_watch,
           .log = measured.access_log};
 }

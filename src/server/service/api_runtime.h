@@ -21,7 +21,6 @@
 #include "server/access/access_guard.h"
 #include "server/config/limits.h"
 #include "server/member/availability.h"
-#include "server/member/cluster_level.h"
 #include "server/member/shared_key_mark.h"
 #include "server/member/snapshot_registry.h"
 #include "server/member/status_watch.h"
@@ -50,9 +49,6 @@ struct ApiRuntime : ServedNode {
     std::size_t worker_threads;
     net::TlsCredentials peer_tls;
     AccessControl::TokenOptions tokens;
-    bool serves_etcd;
-    // Returns the cluster level that another member supports.
-    std::function<Result<std::uint64_t>(const MemberStatus&)> probe_level;
     bool has_archive = false;
     std::function<void()> on_key_mark = [] {};  // See SharedKeyMark.
   };
@@ -76,7 +72,6 @@ struct ApiRuntime : ServedNode {
   cluster::NodeKeys keys;
   cluster::NodeProofs proofs;
   SharedKeyMark key_mark;
-  ClusterLevel level;
   IdleTokens idle_tokens;
   AccessControl access;
 };

@@ -123,13 +123,8 @@ TEST(MemberSummary, DecodesLongerButNotShorterBytes) {
   const MemberSummary summary = SummarizeMember(report);
   const std::string bytes = Encode(summary);
   EXPECT_TRUE(DecodeMemberSummary(bytes + "later fields").value() == summary);
-  MemberSummary older = summary;
-  older.reports_archive = false;
-  older.archive.reset();
-  EXPECT_TRUE(DecodeMemberSummary(Encode(older)).value() == older);
   for (std::size_t length = 0; length < bytes.size(); ++length) {
-    const std::string start = bytes.substr(0, length);
-    EXPECT_EQ(DecodeMemberSummary(start).has_value(), start == Encode(older)) << length;
+    EXPECT_FALSE(DecodeMemberSummary(bytes.substr(0, length))) << length;
   }
 }
 

@@ -35,7 +35,6 @@ ArchiveSummary SummarizeArchive(const MemberArchiveStatus& archive) {
   return summary;
 }
 
-// The fields that 0.4.0 has added.
 void EncodeSummaryTail(const MemberSummary& summary, std::string& out) {
   for (const auto& [id, progress] : summary.progress) {
     PutVarint(out, progress.lag ? 1 : 0);
@@ -57,7 +56,6 @@ void DecodeSummaryTail(Decoder& in, MemberSummary& summary) {
       progress.lag.reset();
     }
   }
-  summary.reports_archive = true;
   if (in.Varint() == 0) {
     return;
   }
@@ -90,8 +88,7 @@ MemberSummary SummarizeMember(const NodeReport& report) {
                         .uptime_seconds = static_cast<std::uint64_t>(report.uptime.count()),
                         .resident_bytes = recent.resident_bytes,
                         .window_ms = WholeMilliseconds(recent.time),
-                        .cpu_ms = WholeMilliseconds(recent.cpu_time),
-                        .reports_archive = true};
+                        .cpu_ms = WholeMilliseconds(recent.cpu_time)};
   if (report.archive) {
     summary.archive = SummarizeArchive(*report.archive);
   }
@@ -143,9 +140,7 @@ std::string Encode(const MemberSummary& summary) {
     PutLittle(out, static_cast<std::uint8_t>(progress.replication));
     PutVarint(out, progress.lag.value_or(0));
   }
-  if (summary.reports_archive) {
-    EncodeSummaryTail(summary, out);
-  }
+  EncodeSummaryTail(summary, out);
   return out;
 }
 
@@ -173,9 +168,7 @@ Result<MemberSummary> DecodeMemberSummary(std::string_view bytes) {
     progress.replication = state <= Replication::kUnreachable ? state : Replication::kLagging;
     progress.lag = in.Varint();
   }
-  if (in.ok() && !in.done()) {
-    DecodeSummaryTail(in, summary);
-  }
+  DecodeSummaryTail(in, summary);
   if (!in.ok()) {
     return Error{ErrorCode::kCorruption, "malformed member summary"};
   }

@@ -62,7 +62,6 @@ struct MemberSummary {
   std::uint64_t requests = 0;
   std::vector<ShownProblem> problems{};         // Only its own, the most urgent first.
   std::map<NodeId, MemberProgress> progress{};  // Only the leader knows it.
-  bool reports_archive = false;                 // Releases before 0.4.0 do not.
   std::optional<ArchiveSummary> archive{};
 
   friend bool operator==(const MemberSummary&, const MemberSummary&) = default;

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/backoff.h"
 #include "cluster/member/status_queries.h"
 
 namespace firn::server {
@@ -24,10 +23,8 @@ void MemberSurvey::Poll(const NodeReport& report) {
       Entry& entry = entries_[member.id];
       if (report.activity.ReplicationOf(member.id) == Replication::kUnreachable) {
         entry.has_answered_since_connecting = false;
-        entry.backoff = {};
-        entry.retry_at = entry.due_at = {};
-      } else if (!entry.is_calling && now >= entry.retry_at &&
-                 (now < watched_until_ || now >= entry.due_at)) {
+        entry.due_at = {};
+      } else if (!entry.is_calling && (now < watched_until_ || now >= entry.due_at)) {
         entry.is_calling = true;
         due.push_back(member);
       }
@@ -44,14 +41,11 @@ void MemberSurvey::Ask(const MemberStatus& member) {
   const MutexLock lock(mutex_);
   Entry& entry = entries_[member.id];
   entry.is_calling = false;
-  entry.backoff = summary ? std::chrono::milliseconds(0)
-                          : ExponentialBackoff{kInterval, kBackoffMax}.Next(entry.backoff);
-  entry.retry_at = now + entry.backoff;
   if (summary) {
     // A member that is starting has no activity to report, and has not opened its archive yet.
-    const bool is_starting = summary->reports_archive && summary->window_ms == 0;
+    const bool is_starting = summary->window_ms == 0;
     entry.due_at = is_starting ? now : now + kIdleInterval;
-    if (summary->reports_archive && !is_starting) {
+    if (!is_starting) {
       entry.has_archive = summary->archive.has_value();
     }
     entry.summary = *std::move(summary);

@@ -47,7 +47,6 @@ class MemberSurvey {
   static constexpr std::chrono::seconds kIdleInterval{30};
   static constexpr std::chrono::seconds kFreshTime{5};
   static constexpr std::chrono::seconds kWatchTime{20};  // After the last Read.
-  static constexpr std::chrono::seconds kBackoffMax{32};
 
  private:
   struct Entry {
@@ -57,9 +56,6 @@ class MemberSurvey {
     std::optional<bool> has_archive;
     bool has_answered_since_connecting = false;
     bool is_calling = false;
-    // A release without peer calls logs each attempt as a refused handshake.
-    std::chrono::milliseconds backoff{0};
-    std::chrono::nanoseconds retry_at{0};
   };
 
   void Ask(const MemberStatus& member) FIRN_EXCLUDES(mutex_);

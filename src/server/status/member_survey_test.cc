@@ -56,15 +56,6 @@ TEST_F(MemberSurveyTest, HangingMemberGetsOneCallAndItsSummaryExpires) {
   EXPECT_FALSE(survey_.Read().at({2}).is_fresh);
 }
 
-TEST_F(MemberSurveyTest, BacksOffFromARefusingMemberUntilItReconnects) {
-  reply_ = Error{ErrorCode::kIo, "not a peer"};
-  EXPECT_LE(Run(100, 1), 8U);
-  report_.activity.members[{2}] = Replication::kUnreachable;
-  EXPECT_EQ(Run(3, 1), 0U);
-  report_.activity.members.clear();
-  EXPECT_EQ(Run(1, 1), 1U);
-}
-
 TEST_F(MemberSurveyTest, LearnsWhoArchivesWithoutReadersButNotFromAStartingMember) {
   using Known = std::map<NodeId, bool>;
   const MemberSummary starting =

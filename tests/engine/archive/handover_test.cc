@@ -204,11 +204,6 @@ TEST_F(ArchiveHandover, AReplacementKeepsItsDirectoryLockedAndSurvivesACrashInAD
 
 TEST_F(ArchiveHandover, AFasterWriterPausesAndLosesNoConfirmedWrite) { Race(12); }
 
-TEST_F(ArchiveHandover, AWriterThatSeesNoRequestIsOvertaken) {
-  store().Deny(StoreRequest::kList, "FIRN-HANDOVER");
-  Race(3);
-}
-
 TEST_F(ArchiveHandover, TheWriterResumesIfTheClaimantHasDied) {
   Start();
   ArchiveStore archive(machine_.store);

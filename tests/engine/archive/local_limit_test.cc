@@ -362,36 +362,6 @@ TEST_F(AllCold, ExpiryKeepsAPermanentKeyAndEndsAnOperand) {
   EXPECT_EQ(ContentOf(machine_.database).value(), (Content{{KeyOf(1) + "permanent", "value"}}));
 }
 
-TEST(ConversionToLz4, ReachesTheNewestBaseByClose) {
-  TestArchive machine;
-  machine.options = {};
-  machine.always_dense = true;
-  machine.setup.pace.base_log_bytes = 16 << 10;
-  const auto is_base_packed = [&machine] {
-    ArchiveStore store(machine.store);
-    return std::ranges::any_of(
-        DecodeVersionEdit(ReadNewestManifest(store).value()->base->tree).value().added,
-        [](const auto& added) { return added.table.properties.dense.has_packed_pages; });
-  };
-  ASSERT_ARCHIVE_OK(machine.OpenWithoutArchive());
-  for (std::uint64_t i = 0; i < 10'000; ++i) {
-    machine.database.Put(KeyOf(i), std::to_string(i * 7)).value();
-  }
-  ASSERT_ARCHIVE_OK(machine.database.CompactRange());
-  ASSERT_ARCHIVE_OK(machine.Close());
-  machine.options.compression = Compression::kLz4;
-  for (const bool converts : {false, true}) {
-    ASSERT_ARCHIVE_OK(machine.Open());
-    machine.Run(2min, 1s);
-    ASSERT_TRUE(is_base_packed());
-    if (converts) {
-      ASSERT_ARCHIVE_OK(machine.database.CompactRange());
-    }
-    ASSERT_ARCHIVE_OK(machine.Close());
-  }
-  EXPECT_FALSE(is_base_packed());
-}
-
 TEST(SavedPiece, IsWrittenAndUploadedOneFrameAtATime) {
   TestArchive machine;
   machine.options = {.memory_budget_bytes = 16 << 20, .memtable_bytes = 4 << 20};

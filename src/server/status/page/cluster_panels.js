@@ -91,7 +91,6 @@ function showArchives ({ node, members }) {
   }))
 }
 
-// The level rises when data needs it, so a low one matters only while releases are mixed.
 function levelNote ({ members, level, supported_level: supported }, version) {
   const isMixed = members.some(member => member.is_older || (member.version ?? version) !== version)
   return isMixed ? ` · releases are mixed, cluster level ${level} of ${supported}` : ''
