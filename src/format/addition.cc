@@ -26,7 +26,7 @@ std::optional<std::int64_t> ParseInteger(std::string_view text) {
                                                                   : std::nullopt;
 }
 
-Error Refusal(std::string_view user_key, std::string_view reason) {
+Error CannotAdd(std::string_view user_key, std::string_view reason) {
   return {ErrorCode::kInvalidArgument,
           std::format("cannot add to key \"{}\": {}", Printable(user_key, 64), reason)};
 }
@@ -42,12 +42,12 @@ Result<Addition> DecideAdd(std::string_view user_key, std::optional<std::string_
   const std::string_view bare = Bare(*value);
   const std::optional<std::int64_t> before = ParseInteger(bare);
   if (!before) {
-    return Refusal(user_key,
-                   "its value is not a 64-bit decimal integer: check the key, or put an integer "
-                   "first");
+    return CannotAdd(user_key,
+                     "its value is not a 64-bit decimal integer: check the key, or put an integer "
+                     "first");
   }
   if (number > 0 ? *before > Limits::max() - number : *before < Limits::min() - number) {
-    return Refusal(user_key, "the sum would overflow 64 bits: put a number closer to 0 first");
+    return CannotAdd(user_key, "the sum would overflow 64 bits: put a number closer to 0 first");
   }
   return Addition{.sum = *before + number,
                   .bare_value = bare.size() < value->size() ? std::optional(std::to_string(*before))

@@ -79,6 +79,8 @@ Result<BatchOperation> DecodeRangeDelete(Decoder& decoder, std::string_view& res
     kind = static_cast<std::uint8_t>(Kind::kMerge);
     value_bytes_max = kStoredValueBytesMax;
   }
+  // A batch's permanent put loses its prefix before it is written, and so has the limit of a put.
+  const bool may_be_permanent = kind == static_cast<std::uint8_t>(Kind::kPutWithExpiry);
   if (!IsMemtableKind(static_cast<Kind>(kind))) {
     return UnknownKind(kind);
   }
@@ -88,7 +90,7 @@ Result<BatchOperation> DecodeRangeDelete(Decoder& decoder, std::string_view& res
   if (decoder.ok() && key_bytes > kKeyBytesMax) {
     return Damaged("key of " + std::to_string(key_bytes) + " bytes");
   }
-  if (decoder.ok() && value_bytes > value_bytes_max) {
+  if (decoder.ok() && value_bytes > value_bytes_max + (may_be_permanent ? kExpiryBytes : 0)) {
     return Damaged("value of " + std::to_string(value_bytes) + " bytes");
   }
   const BatchOperation operation = {.kind = static_cast<Kind>(kind),
@@ -96,6 +98,9 @@ Result<BatchOperation> DecodeRangeDelete(Decoder& decoder, std::string_view& res
                                     .value = decoder.Bytes(value_bytes)};
   if (!decoder.ok()) {
     return Damaged("ends after " + std::to_string(rest.size()) + " bytes");
+  }
+  if (value_bytes > value_bytes_max && LifetimeOf(operation) != std::chrono::milliseconds::max()) {
+    return Damaged("value of " + std::to_string(value_bytes) + " bytes");
   }
   rest = decoder.rest();
   return operation;

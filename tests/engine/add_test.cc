@@ -386,6 +386,16 @@ TEST_F(AddTest, EveryWriteCanBePermanentInAKeyspaceWithALifetime) {
   }
 }
 
+TEST_F(AddTest, APermanentPutOfABatchHasTheLimitOfAPut) {
+  const std::string largest(kValueBytesMax, 'v');
+  for (const milliseconds lifetime : {milliseconds(hours(1)), kNeverExpires}) {
+    WriteBatch batch;
+    batch.PutWithExpiry("k", largest, lifetime);
+    EXPECT_EQ(IsRefused(database_.Write(batch)), lifetime != kNeverExpires);
+  }
+  EXPECT_TRUE(Get("k") == largest);
+}
+
 // The merge is lost, and without it the add would have succeeded.
 TEST(AddOnThreads, IsRefusedOnlyOnceTheValueIsDurable) {
   std::atomic<bool> has_read{false};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Checks the adds of one write against the values that they change (docs/internals/invariants.md
-// I-E40). Only the commit leader knows those values for sure, but all writers wait for it, so it
+// I-E33). Only the commit leader knows those values for sure, but all writers wait for it, so it
 // must neither read the disk nor call the program's merge operator. The writer therefore reads
 // the values first, on its own thread. The leader takes a value from the memtables if it is there,
 // and else uses what the writer has read, if no write can have changed it since. If neither works,
