@@ -36,8 +36,8 @@ type AnyLevel = Pick<AbstractLevel<Format>, 'status' | 'prefixKey'>
  *
  * Writes and commits are applied in the order of their calls, whether or not you await them. `close`,
  * `backup`, `checkpoint`, `verify`, `compactRange`, `syncArchive` and `dropKeyspace` wait for the earlier
- * writes. Only `transact` may commit later, when it meets conflicts. Concurrent writes share their syncs, and
- * an invalid write fails alone.
+ * writes. Only `transact` may commit later, when it meets conflicts. Concurrent writes share their syncs, except for
+ * explicit commits that have read something. An invalid write fails alone.
  *
  * You may reuse a buffer, the options, or an array of keys or operations as soon as a call returns. While a
  * database or sublevel is still opening, other objects that you pass as keys or values are encoded later, so

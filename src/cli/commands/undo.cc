@@ -302,7 +302,7 @@ Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
                   WithProgress("reading the archive", [&] { return OpenPastStore(moment); }));
   // Hides the keys that have expired since. To write one would delete the key's present value.
   UnixTime now = MonotonicClock().UnixNow();
-  if (request.api != "etcd" && request.etcd_url.empty()) {
+  if (request.api != "etcd") {
     FIRN_TRY_ASSIGN(now, NewFirnStore(*context.client, context.options)->Now());
   }
   const StoreView view(store, now);

@@ -193,7 +193,7 @@ class DirectoryStore final : public Store {
     } else if (!defers && defers_syncs_ && LastSequence() != synced_sequence_) {
       FIRN_TRY(AsReply(database()->Sync()));
     }
-    defers_syncs_ = defers;
+    defers_syncs_ = defers && !reader_;  // Its sequence advances without a write.
     return Done{};
   }
 

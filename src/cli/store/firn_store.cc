@@ -227,9 +227,11 @@ class FirnStore final : public Store {
     return outcomes;
   }
 
-  // Release 0.6.0 does not tell its time, and nor does a cluster whose clocks have yet to agree.
+  // Release 0.6.0 does not tell its time.
   Reply<std::chrono::milliseconds> Now() override {
-    const Reply<v1::ReadResponse> read = client_.Call(v1::ReadRequest(), options_);
+    v1::ReadRequest request;
+    SetStaleness(request, Staleness(0));
+    const Reply<v1::ReadResponse> read = client_.Call(request, options_);
     if (!read && read.error().kind == client::FailureKind::kUnavailable) {
       return read.error();
     }
