@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runner.h"
 
+#include <sched.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <csignal>
 #include <future>
+#include <optional>
 #include <thread>
 
 #include "open_loop.h"
@@ -17,6 +21,38 @@ namespace firn::bench {
 namespace {
 
 using namespace std::chrono_literals;
+
+// Confines this thread, and those that it starts, to one core, where another process computes.
+class BusyCore {
+ public:
+  BusyCore() {
+    cpu_set_t one;
+    CPU_ZERO(&one);
+    CPU_SET(static_cast<std::size_t>(::sched_getcpu()), &one);
+    Require(::sched_getaffinity(0, sizeof before_, &before_) == 0 &&
+                ::sched_setaffinity(0, sizeof one, &one) == 0,
+            "cannot confine the writers to one core");
+    const pid_t parent = ::getpid();
+    neighbor_ = ::fork();
+    Require(neighbor_ >= 0, "cannot start the busy process");
+    if (neighbor_ == 0) {
+      while (::getppid() == parent) {
+      }
+      ::_exit(0);
+    }
+  }
+  ~BusyCore() {
+    ::kill(neighbor_, SIGKILL);
+    ::waitpid(neighbor_, nullptr, 0);
+    ::sched_setaffinity(0, sizeof before_, &before_);
+  }
+  BusyCore(const BusyCore&) = delete;
+  BusyCore& operator=(const BusyCore&) = delete;
+
+ private:
+  cpu_set_t before_{};
+  pid_t neighbor_ = 0;
+};
 
 class Runner {
  public:
@@ -78,6 +114,10 @@ class Runner {
   }
 
   void Writes(const Load& load) {
+    std::optional<BusyCore> busy_core;
+    if (load.on_busy_core) {
+      busy_core.emplace();
+    }
     double raw_us = 0;
     if (load.action == kPutSynced) {
       raw_us =

@@ -63,6 +63,7 @@ struct Workload {
   Settling settling = Settling::kNoWait;
   bool fresh = false;           // In a new database.
   bool with_writer = false;     // A background thread overwrites at 2 MB/s.
+  bool on_busy_core = false;    // All writers share one core with a process that only computes.
   std::size_t value_bytes = 0;  // 0 uses the data set's size.
 };
 
@@ -113,6 +114,7 @@ constexpr Workload Write(std::string_view name, Action action, KeyOrder order, d
 // A separate family, so that the engines alternate faster than the disk's speed drifts.
 inline constexpr Workload kSyncRows[] = {
     {.name = "fillsync", .action = kPutSynced, .fresh = true},
+    {.name = "fillsync on a busy core", .action = kPutSynced, .fresh = true, .on_busy_core = true},
 };
 
 // Modeled on LevelDB's db_bench, but fillrandom writes each key exactly once, so every read hits.

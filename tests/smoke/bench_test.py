@@ -13,7 +13,7 @@ TINY = ["--reads", "300", "--syncs", "10", "--minutes", "0.01", "--repeats", "1"
         "--cache-mib", "16", "--memtable-mib", "1"]
 # Rows that each family must have. LMDB has no compaction.
 ROWS = {
-    "sync": ["fillsync"],
+    "sync": ["fillsync", "fillsync on a busy core"],
     "classic": ["fillseq", "fillseq settled", "fill100K", "fillrandom", "overwrite",
                 "overwrite settled", "readrandom", "readmissing", "readhot", "seekrandom",
                 "seekrandom+10", "seekrandom+100", "readseq", "readreverse", "compact",
