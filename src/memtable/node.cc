@@ -5,8 +5,8 @@
 #include <chrono>
 #include <cstring>
 #include <new>
-#include <thread>
 
+#include "base/event_count.h"
 #include "format/entry.h"
 #include "memtable/record.h"
 
@@ -114,6 +114,9 @@ void WalkVersions(const Arena& arena, const KeyRecord& record, SequenceNumber as
   }
 }
 
-void SleepForWriter() { std::this_thread::sleep_for(std::chrono::microseconds(1)); }
+void SleepForWriter() {
+  EventCount pause;
+  pause.Wait(pause.Read(), std::chrono::microseconds(1));
+}
 
 }  // namespace firn

@@ -98,6 +98,19 @@ TEST(BulkLoad, ConflictsWithATransactionThatReadTheOldValue) {
 }
 
 // The load exceeds one batch, and the open snapshot forces it to take a new sequence.
+// The snapshot sends the load through the log, and the database does not sync its other writes.
+TEST(BulkLoad, StaysInvisibleIfItsSyncFails) {
+  TestEngine engine;
+  engine.Open(SmallOptions()).value();
+  BulkLoad load = engine.Handle().BeginBulkLoad().value();
+  load.Put("k", "loaded").value();
+  engine.Put("other", "").value();
+  const Snapshot snapshot = engine.engine().TakeSnapshot();
+  engine.files().Plant({.kind = OperationKind::kSync, .name_part = ".wal"});
+  EXPECT_EQ(load.Finish().error().code, ErrorCode::kIo);
+  EXPECT_EQ(engine.Get("k").value(), std::nullopt);
+}
+
 TEST(BulkLoad, LargeLoadIsAtomicWithAnOpenSnapshot) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path()).value();

@@ -299,7 +299,11 @@ TEST(CrashSoak, RecoversAPrefixWithAllAcknowledgedWrites) {
   const std::vector<Script> scripts = AllScripts();
   Soak(1'000, [&](std::uint64_t seed) {
     const WalAppend way = seed % 2 == 0 ? WalAppend::kWrite : WalAppend::kMapped;
-    RunTrial(scripts[seed / 2 % scripts.size()], way, seed, 3);
+    Script script = scripts[seed / 2 % scripts.size()];
+    if (Random(seed).OneIn(3)) {
+      script.durability = Options().durability;
+    }
+    RunTrial(script, way, seed, 3);
   });
 }
 

@@ -10,8 +10,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "db/compaction/version_order.h"
 #include "db/database_handle.h"
@@ -152,6 +154,21 @@ class TestEngine {
     CommitRequest request;
     request.operations = batch.encoded();
     return engine_->Write(request, options);
+  }
+  // Writes the batches as the asynchronous calls of one turn do, but on this thread.
+  std::vector<Result<void>> WriteTogether(std::span<const WriteBatch> batches) {
+    std::vector<JoinedWrite> writes(batches.size());
+    std::vector<JoinedWrite*> joined;
+    for (std::size_t i = 0; i < batches.size(); ++i) {
+      writes[i].request.operations = batches[i].encoded();
+      joined.push_back(&writes[i]);
+    }
+    engine_->WriteTogether(joined);
+    std::vector<Result<void>> outcomes;
+    for (std::size_t i = 0; i < batches.size(); ++i) {
+      outcomes.push_back(writes[i].outcome ? *writes[i].outcome : Write(batches[i]));
+    }
+    return outcomes;
   }
   Result<std::optional<std::string>> Get(std::string_view key, const ReadOptions& options = {}) {
     auto read = engine_->Get(key, options);

@@ -6,7 +6,9 @@
 #include <gtest/gtest.h>
 
 #include <cstdio>
+#include <set>
 #include <sstream>
+#include <vector>
 
 #include "engine/engine_testing.h"
 #include "engine/model_run.h"
@@ -29,7 +31,7 @@ Options RandomOptions(std::uint64_t seed) {
   options.compression = static_cast<Compression>(random.Below(4));
   options.wal = !random.OneIn(5);
   options.wal_append = random.OneIn(2) ? WalAppend::kWrite : WalAppend::kMapped;
-  options.durability = options.wal && random.OneIn(4) ? Durability::kDisk : Durability::kProcess;
+  options.durability = random.OneIn(2) ? Options().durability : Durability::kProcess;
   options.sync_interval = std::chrono::milliseconds(random.OneIn(3) ? 0 : 100);
   options.table_bytes = std::size_t{4 << 10} << random.Below(6);
   options.level0_tables_max = static_cast<unsigned>(1 + random.Below(8));
@@ -129,10 +131,34 @@ class EngineRun {
   void Step(std::uint64_t draw) {
     if (draw < ModelRun::kDraws) {
       run_.Step(draw);
+    } else if (draw < ModelRun::kDraws + 20) {
+      WriteTogether();
     } else if (draw < 9'990) {
       engine_.scheduler().RunOne();
     } else {
       Seldom();
+    }
+  }
+
+  // The keys differ, because a write that must stall is made after the others.
+  void WriteTogether() {
+    std::set<std::size_t> slots;
+    for (std::uint64_t left = 1 + random_.Below(12); left > 0; --left) {
+      slots.insert(model_.DrawSlot(0));
+    }
+    std::vector<ModelWrite> writes;
+    std::vector<WriteBatch> batches;
+    for (const std::size_t slot : slots) {
+      writes.push_back(ModelWrite::DrawUpdate(model_, slot));
+      writes.back().SendTo(batches.emplace_back());
+    }
+    const std::vector<Result<void>> outcomes = engine_.WriteTogether(batches);
+    for (std::size_t i = 0; i < writes.size(); ++i) {
+      if (writes[i].IsRefusedIn(run_.state(), model_)) {
+        model_.RequireRefusal(outcomes[i], "a joined write");
+      } else if (model_.Require(outcomes[i], "joined write")) {
+        run_.RecordCommit({&writes[i], 1});
+      }
     }
   }
 
@@ -185,7 +211,10 @@ class EngineRun {
   void Reopen() {
     const bool kill = random_.OneIn(2);
     run_.Detach();
-    if (kill && options_.wal) {
+    if (kill && options_.wal && options_.durability == Durability::kDisk) {
+      Random survival(count_);  // The history must not depend on the options.
+      engine_.CrashByPowerLoss(survival);
+    } else if (kill && options_.wal) {
       engine_.CrashByKill();
     } else {
       model_.Require(engine_.Close(), "close");

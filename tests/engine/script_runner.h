@@ -261,19 +261,24 @@ class ScriptRunner {
       return;
     }
     history_.Begin(std::move(write));
-    const Result<void> written = engine_.Write(batch, options);
-    Note(written);
-    if (written) {
-      history_.Acknowledge();
-      if (options.durability == Durability::kDisk) {
-        history_.NoteDurable(history_.begun());
-      }
-    } else if (written.error().code != ErrorCode::kIo ||
-               (has_adds && engine_.engine().for_replica().CheckWritable())) {  // A read failed.
-      history_.TakeBack();
-    } else {
-      write_failed_ = true;  // Its outcome is unknown, and no write may follow it.
+    NoteWritten(engine_.Write(batch, options), options, has_adds);
+  }
+
+  // Makes each put a joined write. They share one log record, so the history has them as one.
+  void PutTogether(History::Write puts) {
+    if (!is_open()) {
+      return;
     }
+    std::vector<WriteBatch> batches(puts.size());
+    for (std::size_t i = 0; i < puts.size(); ++i) {
+      batches[i].Put(puts[i].key, puts[i].value.value());
+    }
+    history_.Begin(std::move(puts));
+    const std::vector<Result<void>> outcomes = engine_.WriteTogether(batches);
+    for (const Result<void>& outcome : outcomes) {
+      EXPECT_EQ(outcome.has_value(), outcomes.front().has_value());
+    }
+    NoteWritten(outcomes.front(), {}, /*has_adds=*/false);
   }
 
   // A bulk load that is larger than a memtable. A snapshot forces it to take a new sequence.
@@ -407,6 +412,20 @@ class ScriptRunner {
   const std::string& wrong() const { return wrong_; }
 
  private:
+  void NoteWritten(const Result<void>& written, const WriteOptions& options, bool has_adds) {
+    if (Note(written)) {
+      history_.Acknowledge();
+      if (options_.wal && options.durability.value_or(options_.durability) == Durability::kDisk) {
+        history_.NoteDurable(history_.begun());
+      }
+    } else if (written.error().code != ErrorCode::kIo ||
+               (has_adds && engine_.engine().for_replica().CheckWritable())) {  // A read failed.
+      history_.TakeBack();
+    } else {
+      write_failed_ = true;  // Its outcome is unknown, and no write may follow it.
+    }
+  }
+
   // Like a replica, trusts the applied index to say which writes have survived. Check then compares
   // the content with exactly those.
   void ResumeAtAppliedIndex() {

@@ -20,10 +20,12 @@ struct Script {
   bool is_side_by_side = false;
   Compression compression = Compression::kDense;
   bool depends_on_wal_append = true;  // Otherwise one way is enough.
+  Durability durability = Durability::kProcess;
 
   Options OptionsFor(WalAppend way) const {
     Options options = is_side_by_side ? SideBySideOptions() : SmallOptions();
     options.wal = wal;
+    options.durability = durability;
     options.compression = compression;
     options.wal_append = way;
     return options;
@@ -349,32 +351,49 @@ inline void Counters(ScriptRunner& runner, unsigned scale) {
   }
 }
 
+// Lone and joined writes fill memtables, and nothing else syncs them.
+inline void DefaultDurability(ScriptRunner& runner, unsigned scale) {
+  runner.Open();
+  for (unsigned round = 0; round < 3 * scale; ++round) {
+    WriteSome(runner, 3, 300, 20);
+    History::Write puts;
+    for (int i = 0; i < 24; ++i) {
+      puts.push_back({ScriptRunner::Key(runner.random().Below(20)), runner.Value(400)});
+    }
+    runner.PutTogether(std::move(puts));
+    runner.Add({"count"}, 1);
+    round % 3 == 1 ? runner.KillAndReopen() : runner.Run();
+  }
+}
+
 inline std::vector<Script> AllScripts() {
-  return {{"PutsOfMixedDurability", PutsOfMixedDurability},
-          {"Batches", Batches},
-          {"Flushes", Flushes},
-          {"Level0Compactions", Level0Compactions},
-          {"DeepCompactions", DeepCompactions},
-          {"TrivialMoves", TrivialMoves},
-          {"ManifestRollOver", ManifestRollOver},
-          {"Checkpoints", Checkpoints},
-          {"OpeningAgain", OpeningAgain},
-          {"Closing", Closing},
-          {"OpeningForLittle", OpeningForLittle},
-          {"DeletedRanges", DeletedRanges},
-          {"BlobFiles", BlobFiles},
-          {"BulkLoads", BulkLoads},
-          {.name = "SideBySide", .run = SideBySide, .is_side_by_side = true},
-          {.name = "DenseTables", .run = DenseTables, .depends_on_wal_append = false},
-          {.name = "PackedPages", .run = PackedPages, .depends_on_wal_append = false},
-          {.name = "ZstdDictionaries",
-           .run = DenseTables,
-           .compression = Compression::kZstd,
-           .depends_on_wal_append = false},
-          {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false},
-          {.name = "Counters", .run = Counters, .depends_on_wal_append = false},
-          {.name = "EarlyRollOvers", .run = EarlyRollOvers, .depends_on_wal_append = false},
-          {.name = "EarlyRollOversWithoutWal", .run = EarlyRollOvers, .wal = false}};
+  return {
+      {"PutsOfMixedDurability", PutsOfMixedDurability},
+      {"Batches", Batches},
+      {"Flushes", Flushes},
+      {"Level0Compactions", Level0Compactions},
+      {"DeepCompactions", DeepCompactions},
+      {"TrivialMoves", TrivialMoves},
+      {"ManifestRollOver", ManifestRollOver},
+      {"Checkpoints", Checkpoints},
+      {"OpeningAgain", OpeningAgain},
+      {"Closing", Closing},
+      {"OpeningForLittle", OpeningForLittle},
+      {"DeletedRanges", DeletedRanges},
+      {"BlobFiles", BlobFiles},
+      {"BulkLoads", BulkLoads},
+      {.name = "SideBySide", .run = SideBySide, .is_side_by_side = true},
+      {.name = "DenseTables", .run = DenseTables, .depends_on_wal_append = false},
+      {.name = "PackedPages", .run = PackedPages, .depends_on_wal_append = false},
+      {.name = "ZstdDictionaries",
+       .run = DenseTables,
+       .compression = Compression::kZstd,
+       .depends_on_wal_append = false},
+      {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false},
+      {.name = "DefaultDurability", .run = DefaultDurability, .durability = Options().durability},
+      {.name = "Counters", .run = Counters, .depends_on_wal_append = false},
+      {.name = "EarlyRollOvers", .run = EarlyRollOvers, .depends_on_wal_append = false},
+      {.name = "EarlyRollOversWithoutWal", .run = EarlyRollOvers, .wal = false}};
 }
 
 }  // namespace firn

@@ -9,8 +9,10 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "base/wait_testing.h"
+#include "db/write/write_path.h"
 #include "engine/engine_testing.h"
 
 namespace firn::visibility_test {
@@ -105,6 +107,25 @@ TEST_P(Visibility, AWriteQueuedBehindASyncIsVisibleToItsWriter) {
   to_disk.join();
   behind.join();
   EXPECT_EQ(See(), "newest");
+}
+
+TEST_P(Visibility, WritesThatArriveDuringASyncShareOneRecordAndOneSync) {
+  constexpr std::size_t kWriters = 8;
+  std::vector<std::jthread> writers;
+  std::uint64_t records = 0;
+  AtTheNextSync([&] {
+    records = engine_.files().Count(OperationKind::kCommit);
+    for (std::size_t i = 0; i < kWriters; ++i) {
+      writers.emplace_back([this, i] { engine_.Put(std::to_string(i), "", kToDisk).value(); });
+    }
+    WaitUntil(
+        [&] { return engine_.engine().core().writes->waiting_durable_writers() == kWriters; });
+  });
+  const std::uint64_t syncs = engine_.files().Count(OperationKind::kSync);
+  engine_.Put("k", "new", kToDisk).value();
+  writers.clear();
+  EXPECT_EQ(engine_.files().Count(OperationKind::kCommit), records + 1);
+  EXPECT_EQ(engine_.files().Count(OperationKind::kSync), syncs + 2);
 }
 
 INSTANTIATE_TEST_SUITE_P(BothWays, Visibility,

@@ -12,6 +12,7 @@
 #include <csignal>
 #include <filesystem>
 #include <functional>
+#include <set>
 #include <thread>
 #include <vector>
 
@@ -279,6 +280,71 @@ TEST(ReaderOnThreads, ShowsWholeBatchesAndNeverGoesBack) {
   reader.database().Close().value();
   racing.join();
 }
+
+// A writer on real files, whose syncs the test can watch and fail.
+class ReaderOfSyncedWrites : public testing::TestWithParam<WalAppend> {
+ protected:
+  ~ReaderOfSyncedWrites() override { files_->SetHook(nullptr); }
+
+  std::string See() {
+    reader_.CatchUp().value();
+    return reader_.database().Get("k").value().value_or("none");
+  }
+  // Returns what the reader sees during the syncs of the log that the put makes.
+  std::set<std::string> SeeDuringPut(const std::string& value, Durability durability) {
+    std::set<std::string> seen;
+    files_->SetHook([&](const Operation& operation) {
+      if (operation.kind == OperationKind::kSync && operation.path.ends_with(".wal")) {
+        seen.insert(See());
+      }
+    });
+    writer_.Put("k", value, {.durability = durability}).value();
+    files_->SetHook(nullptr);
+    return seen;
+  }
+
+  const TemporaryDirectory directory_;
+  const std::shared_ptr<FaultyFileSystem> files_ =
+      std::make_shared<FaultyFileSystem>(PosixFileSystem());
+  Database writer_ =
+      DatabaseOf(Engine::Open({.files = files_, .scheduler = std::make_shared<SteppedScheduler>(1)},
+                              directory_.path(), TestOptions(GetParam()))
+                     .value());
+  Reader reader_ =
+      Reader::Open(directory_.path(), TestOptions(), {.poll_interval = std::chrono::seconds(0)})
+          .value();
+};
+
+// The values fill several segments.
+TEST_P(ReaderOfSyncedWrites, SeesEachOnlyAfterItsSync) {
+  std::string before = "none";
+  for (char letter = 'a'; letter <= 'z'; ++letter) {
+    const std::string value(20'000, letter);
+    if (letter % 3 == 0) {
+      EXPECT_TRUE(SeeDuringPut(value, Durability::kProcess).empty());
+    } else {
+      EXPECT_TRUE(SeeDuringPut(value, Durability::kDisk) == std::set{before}) << letter;
+    }
+    before = See();
+    ASSERT_TRUE(before == value) << letter;
+  }
+}
+
+TEST_P(ReaderOfSyncedWrites, DoesNotSeeOneWhoseSyncHasFailed) {
+  writer_.Put("k", "old").value();
+  files_->Plant({.kind = OperationKind::kSync, .name_part = ".wal"});
+  EXPECT_EQ(writer_.Put("k", "new", {.durability = Durability::kDisk}).error().code,
+            ErrorCode::kIo);
+  EXPECT_EQ(See(), "old");
+  EXPECT_EQ(Reader::Open(directory_.path(), TestOptions()).value().database().Get("k").value(),
+            "old");
+}
+
+INSTANTIATE_TEST_SUITE_P(BothWays, ReaderOfSyncedWrites,
+                         testing::Values(WalAppend::kWrite, WalAppend::kMapped),
+                         [](const auto& way) {
+                           return way.param == WalAppend::kWrite ? "Write" : "Mapped";
+                         });
 
 }  // namespace
 }  // namespace firn::reader_process_test

@@ -6,5 +6,5 @@ firn_part(db_async
   USES db db_remote db_write db_read env base)
 if(FIRN_TESTS)
   firn_test(async_test SOURCES async_test.cc change_cursor_test.cc LINKS firn_db_async
-    CONCURRENT AsyncDirectory.*)
+    CONCURRENT AsyncDirectory.* AsyncJoinedWrites.*)
 endif()

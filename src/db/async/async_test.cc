@@ -23,6 +23,7 @@
 #include "db/open_remote.h"
 #include "db/remote/connection_testing.h"
 #include "db/write/write_path.h"
+#include "engine/engine_testing.h"
 #include "env/file_calls.h"
 #include "env/posix_descriptor.h"
 
@@ -40,6 +41,8 @@ std::string Show(const Result<T>& result) {
   }
   if constexpr (std::is_same_v<T, Value>) {
     return result->value_or("none");
+  } else if constexpr (std::is_same_v<T, std::int64_t>) {
+    return std::to_string(*result);
   } else if constexpr (std::is_same_v<T, ScannedRows>) {
     return std::to_string(result->size()) + " rows" +
            (result->empty() ? "" : " to " + result->back().first);
@@ -123,6 +126,89 @@ TEST_F(AsyncDirectory, CallbacksRunOnlyInTheQueue) {
   async_.Put("b", "2", nullptr);
   EXPECT_EQ(RunAll(), Words{"none"});
   EXPECT_EQ(database_.Get("b").value(), "2");
+}
+
+// The default options on a simulated disk. Only one worker at a time may use its scheduler.
+struct SimulatedDisk {
+  SimulatedDisk() { engine.Open({}).value(); }
+  TestEngine engine;
+};
+
+class AsyncJoinedWrites : protected SimulatedDisk, public AsyncTest {
+ protected:
+  AsyncJoinedWrites() : AsyncTest(engine.Handle()) {}
+
+  std::uint64_t Count(OperationKind kind) { return engine.files().Count(kind); }
+};
+
+TEST_F(AsyncJoinedWrites, EachRoundTakesOneRecordAndOneSync) {
+  constexpr int kWriters = 64;
+  constexpr std::uint64_t kRounds = 5;
+  const std::uint64_t records = Count(OperationKind::kCommit);
+  const std::uint64_t syncs = Count(OperationKind::kSync);
+  std::function<void(int, std::uint64_t)> put = [&](int writer, std::uint64_t round) {
+    async_.Put(std::to_string(writer), std::to_string(round),
+               [&, writer, round](Result<void> done) {
+                 done.value();
+                 if (round < kRounds) {
+                   put(writer, round + 1);
+                 }
+               });
+  };
+  for (int writer = 0; writer < kWriters; ++writer) {
+    put(writer, 1);
+  }
+  RunAll();
+  EXPECT_EQ(Count(OperationKind::kCommit), records + kRounds);
+  EXPECT_EQ(Count(OperationKind::kSync), syncs + kRounds);
+}
+
+TEST_F(AsyncJoinedWrites, KeepTheirOrderAndOutcomes) {
+  const AsyncDatabase users(*queue_, database_.Keyspace("users").value());
+  const std::uint64_t syncs = Count(OperationKind::kSync);
+  async_.Put("n", "text", Note());
+  async_.Increment("n", 1, Note());
+  async_.Put("needs no WAL", "", Note(), {.applied_index = 1});
+  queue_->Cancel(async_.Put("cancelled", "", nullptr));
+  async_.Put("n", "40", Note());
+  async_.Increment("n", 2, Note());
+  users.Increment("n", 5, Note(), {.durability = Durability::kProcess});
+  async_.Increment("n", -50, Note());
+  const std::string invalid = Show(ErrorCode::kInvalidArgument);
+  EXPECT_EQ(RunAll(), (Words{"ok", invalid, invalid, "ok", "42", "5", "-8"}));
+  EXPECT_EQ(Count(OperationKind::kSync), syncs + 1);
+  EXPECT_EQ(database_.Get("cancelled").value(), std::nullopt);
+}
+
+TEST_F(AsyncJoinedWrites, SurviveAPowerLossAtTheirCallback) {
+  Random random(1);
+  for (const std::string key : {"a", "b", "c"}) {
+    async_.Increment(key, 7, [&, key](const Result<std::int64_t>& sum) {
+      TestEngine after(2, engine.memory().CloneAfterPowerLoss(random, 0));
+      after.Open({}).value();
+      outcomes_.push_back(Show(sum) + Show(after.Get(key)));
+    });
+  }
+  EXPECT_EQ(RunAll(), Words(3, "77"));
+}
+
+TEST_F(AsyncJoinedWrites, AllFailAndStayInvisibleIfTheirSyncFails) {
+  engine.files().Plant({.kind = OperationKind::kSync, .name_part = ".wal"});
+  async_.Put("a", "", Note());
+  async_.Increment("b", 1, Note());
+  async_.Put("c", "", Note(), {.durability = Durability::kProcess});
+  EXPECT_EQ(RunAll(), Words(3, Show(ErrorCode::kIo)));
+  EXPECT_EQ(database_.Count({}).value(), 0U);
+}
+
+TEST_F(AsyncJoinedWrites, AnIncrementOfAColdValueRunsAlone) {
+  database_.Put("cold", "41").value();
+  database_.Flush().value();
+  const std::uint64_t reads = Count(OperationKind::kRead);
+  async_.Increment("cold", 1, Note());
+  async_.Put("other", "", Note());
+  EXPECT_EQ(RunAll(), (Words{"ok", "42"}));
+  EXPECT_GT(Count(OperationKind::kRead), reads);
 }
 
 TEST_F(AsyncDirectory, ReadsUseTheirKeyspaceAndSnapshot) {
