@@ -9,7 +9,8 @@ firn_part(base
 target_compile_definitions(firn_base PRIVATE $<$<BOOL:${FIRN_PORTABLE}>:FIRN_PORTABLE>)
 if(FIRN_TESTS)
   firn_test(base_test
-    SOURCES backoff_test.cc coding_test.cc crc_test.cc duration_test.cc epoch_test.cc key_head_test.cc
+    SOURCES backoff_test.cc coding_test.cc crc_test.cc duration_test.cc
+      elapsed_time_test.cc epoch_test.cc key_head_test.cc
       loser_tree_test.cc random_test.cc result_test.cc striped_counters_test.cc text/text_test.cc
       text/url_secrets_test.cc write_id_test.cc
     LINKS firn_base

@@ -8,7 +8,7 @@ endif()
 firn_test(database_test SHARDS 4
   SOURCES add_test.cc backup_fault_test.cc blob_test.cc
     bulk_load_test.cc callbacks_test.cc catch_up_test.cc changes_test.cc cold_tables_test.cc
-    concurrent_test.cc
+    clock_test.cc concurrent_test.cc
     cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
     deleted_log_test.cc ${differential_test} directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
     dense_test.cc fork_test.cc full_disk_test.cc housekeeping_test.cc

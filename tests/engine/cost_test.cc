@@ -222,11 +222,11 @@ TEST(Cost, AFilterRevisitsTablesAfterThirtyDays) {
   store.Fill("2026", 500, kSmall);
   store.Prepare();
   is_retired = true;
-  store.engine().SetWallClockError(std::chrono::days(29));
+  store.engine().clock().Advance(std::chrono::days(29));
   store.Reopen();
   store.Rest();
   EXPECT_GT(store.meter().space(), 100 * kLarge);
-  store.engine().SetWallClockError(std::chrono::days(31));
+  store.engine().clock().Advance(std::chrono::days(2));
   store.Rest(true);
   EXPECT_LT(store.meter().space(), 700 * kSmall);
   store.meter().Reset();
@@ -238,7 +238,7 @@ TEST(Cost, TablesDoNotAgeWithoutAFilter) {
   Store store;
   store.Fill("", 500, kSmall);
   store.Prepare();
-  store.engine().SetWallClockError(std::chrono::days(400));
+  store.engine().clock().Advance(std::chrono::days(400));
   store.Rest();
   EXPECT_LT(store.meter().written(), kKibi);
 }

@@ -3,7 +3,8 @@
 // Crashes a script before every sync, directory sync, delete, allocation, rename and link. The
 // in-memory file system is cloned as a kill or a power loss would leave it. Each clone is opened,
 // compared with the history (script_runner.h), written to, crashed and reopened. Some of these
-// recoveries are themselves crashed in the same way.
+// recoveries are themselves crashed in the same way. The wall clock of a recovery may be a year
+// ahead or behind, and is corrected afterwards.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -103,6 +104,11 @@ class CrashTrial {
     TestEngine engine(1 + trials_, crash.files);
     engine.set_manifest_bytes_max(8 << 10);  // As in ManifestRollOver.
     engine.set_always_dense(runner_.is_dense());
+    engine.clock().CopyFrom(runner_.engine().clock());
+    for (int boot = 0; boot <= depth && crash.how.contains("power loss"); ++boot) {
+      engine.clock().Reboot();
+    }
+    engine.SetWallClockError(std::chrono::days(365) * (static_cast<int>(random_.Below(3)) - 1));
     if (depth < kNestedMax && random_.OneIn(depth == 0 ? 20 : 2)) {
       engine.files().SetHook([this, &crash, &engine, depth](const Operation& operation) {
         if (ChangesTheDisk(operation) && random_.OneIn(4)) {
@@ -117,6 +123,13 @@ class CrashTrial {
       ADD_FAILURE() << "reopening: " << opened.error().Describe();
       return;
     }
+    CheckFiles(engine);
+    if (runner_.has_lifetimes()) {
+      engine.scheduler().RunUntilIdle();
+      ASSERT_TRUE(engine.engine().Flush().has_value());
+      engine.scheduler().RunUntilIdle();
+    }
+    engine.SetWallClockError({});
     Examine(engine, crash.bounds);
   }
 
@@ -146,7 +159,6 @@ class CrashTrial {
           *content, {engine.engine().AppliedIndex(), engine.engine().AppliedIndex()}))
           << "applied index " << engine.engine().AppliedIndex() << ", but the content differs";
     }
-    CheckFiles(engine);
     GoOn(engine, *content);
   }
 

@@ -2,9 +2,11 @@
 //
 // Compares expiring values and their operands with a model that applies each operand at write time.
 // The result must not depend on when a flush, compaction or recovery applies it. A follower that
-// lags by any time must reach the same state from the changes alone.
+// lags by any time must reach the same state from the changes alone. Meanwhile the wall clock
+// steps and the machine reboots, and a snapshot must keep showing what it showed at first.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -22,6 +24,7 @@
 namespace firn::expiry_test {
 namespace {
 
+using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace): for tests.
 using std::chrono::milliseconds;
 
 class ExpiryRun {
@@ -37,10 +40,13 @@ class ExpiryRun {
     engine_.Open(options_).value();
     for (int step = 0; step < steps && !testing::Test::HasFailure(); ++step) {
       Step();
-      Check(model_);
+      Check(model_, Now());
+      if (snapshot_) {
+        Check(snapshot_->values, snapshot_->time, &snapshot_->snapshot);
+      }
       if (options_.keep_changes_for.count() > 0 && random_.OneIn(40)) {
         CatchUp();
-        Check(copy_);
+        Check(copy_, Now());
       }
     }
   }
@@ -51,6 +57,11 @@ class ExpiryRun {
     std::optional<milliseconds> expires;
   };
   using Values = std::map<std::string, Value>;
+  struct ModelSnapshot {
+    Snapshot snapshot;
+    Values values;
+    milliseconds time;
+  };
 
   static std::string Sum(std::string_view text, std::int64_t addend) {
     std::int64_t number = 0;  // Stays 0 if the text overflows.
@@ -59,33 +70,59 @@ class ExpiryRun {
   }
 
   void Step() {
-    switch (random_.Below(16)) {
+    switch (random_.Below(20)) {
       case 0: engine_.engine().Flush().value(); break;
       case 1: engine_.engine().CompactLevel(static_cast<int>(random_.Below(3))).value(); break;
       case 2: engine_.engine().CompactRange({}).value(); break;
       case 3: Reopen(); break;
-      case 4: VisitTheFuture(); break;
+      case 4: StepClock(); break;
       case 5:
       case 6: engine_.scheduler().Advance(milliseconds(1 + random_.Below(40))); break;
+      case 7: random_.OneIn(2) ? Reboot() : RebootIntoTheFuture(); break;
+      case 8: snapshot_.emplace(engine_.engine().TakeSnapshot(), model_, Now()); break;
       default: Write();
     }
   }
 
+  // The model knows only the time that has really passed.
+  milliseconds Now() { return engine_.clock().UnixNow() - engine_.clock().wall_error(); }
+  milliseconds WithoutError(std::chrono::system_clock::time_point time) {
+    return UnixTimeOf(time) - engine_.clock().wall_error();
+  }
+
+  void StepClock() {
+    constexpr std::array<std::chrono::hours, 5> kErrors = {-8760h, -1h, 0h, 1h, 8760h};
+    engine_.SetWallClockError(kErrors[random_.Below(kErrors.size())]);
+  }
+
+  // The clock is right, or as wrong as before. A compaction by the user confirms the downtime.
+  void Reboot() {
+    snapshot_.reset();
+    engine_.Close().value();
+    engine_.clock().Advance(milliseconds(random_.Below(50)));
+    engine_.clock().Reboot();
+    engine_.Open(options_).value();
+    engine_.engine().CompactLevel(0).value();
+  }
+
   // Nothing is written meanwhile, and afterwards the model must hold as before.
-  void VisitTheFuture() {
-    engine_.SetWallClockError(std::chrono::days(365));
+  void RebootIntoTheFuture() {
+    snapshot_.reset();
+    engine_.Close().value();
+    engine_.clock().Reboot();
+    engine_.clock().StepWall(std::chrono::days(365));
+    engine_.Open(options_).value();
     if (random_.OneIn(4)) {
       Reopen();
     }
+    engine_.engine().Flush().value();
     engine_.scheduler().Advance(milliseconds(random_.Below(20)));
-    if (random_.OneIn(2)) {
-      engine_.engine().CompactRange({}).value();
-    }
-    Check(model_);
-    engine_.SetWallClockError(milliseconds(0));
+    engine_.scheduler().RunUntilIdle();
+    engine_.clock().StepWall(-std::chrono::days(365));
   }
 
   void Reopen() {
+    snapshot_.reset();
     if (random_.OneIn(2)) {
       engine_.CrashByKill();
     } else {
@@ -96,7 +133,7 @@ class ExpiryRun {
 
   void Write() {
     const std::string key(1, static_cast<char>('a' + random_.Below(4)));
-    const milliseconds now = engine_.engine().UnixNow();
+    const milliseconds now = Now();
     const std::optional<milliseconds> lifetime =
         random_.OneIn(2) ? std::optional(milliseconds(random_.Below(100))) : std::nullopt;
     const std::shared_ptr<Engine> engine = engine_.engine().shared_from_this();
@@ -138,11 +175,12 @@ class ExpiryRun {
       copied_sequence_ = change->sequence;
       const BatchEntry& entry = change->entry;
       const std::string key(entry.key);
-      const auto expires = entry.expires ? std::optional(UnixTimeOf(*entry.expires)) : std::nullopt;
+      const auto expires =
+          entry.expires ? std::optional(WithoutError(*entry.expires)) : std::nullopt;
       const auto written = changes.write_time();
       const auto old = copy_.find(key);
       if (!written || old == copy_.end() ||
-          old->second.expires.value_or(milliseconds::max()) <= UnixTimeOf(*written)) {
+          old->second.expires.value_or(milliseconds::max()) <= WithoutError(*written)) {
         copy_[key] = {"", expires};
       }
       std::string& bytes = copy_[key].bytes;
@@ -156,8 +194,7 @@ class ExpiryRun {
     }
   }
 
-  void Check(const Values& expected) {
-    const milliseconds now = engine_.engine().UnixNow();
+  void Check(const Values& expected, milliseconds now, const Snapshot* snapshot = nullptr) {
     std::map<std::string, std::string> living;
     for (const auto& [key, value] : expected) {
       if (!value.expires || *value.expires > now) {
@@ -165,16 +202,17 @@ class ExpiryRun {
       }
     }
     std::map<std::string, std::string> got;
-    Iterator rows = engine_.Handle().NewIterator();
+    Iterator rows = engine_.Handle().NewIterator({.snapshot = snapshot});
     for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
       got.emplace(rows.key(), rows.value());
       const std::optional<milliseconds> expires = expected.at(std::string(rows.key())).expires;
-      ASSERT_EQ(rows.expires(), expires ? std::optional(TimePointOf(*expires)) : std::nullopt);
+      ASSERT_EQ(rows.expires() ? std::optional(WithoutError(*rows.expires())) : std::nullopt,
+                expires);
     }
     ASSERT_EQ(got, living);
     for (const std::string key : {"a", "b", "c", "d"}) {
       const auto want = living.find(key);
-      ASSERT_EQ(engine_.Get(key).value(),
+      ASSERT_EQ(engine_.Get(key, {.snapshot = snapshot}).value(),
                 want == living.end() ? std::nullopt : std::optional(want->second));
     }
   }
@@ -185,6 +223,7 @@ class ExpiryRun {
   Values model_;
   Values copy_;
   std::uint64_t copied_sequence_ = 0;
+  std::optional<ModelSnapshot> snapshot_;
 };
 
 TEST(Expiry, MergedValuesMatchTheModel) {
@@ -367,78 +406,6 @@ TEST(Expiry, AFewLongLivedEntriesDoNotKeepExpiredOnesOnDisk) {
   engine.scheduler().Advance(std::chrono::minutes(1));
   engine.scheduler().RunUntilIdle();
   EXPECT_EQ(engine.EntriesInTables(), 2u);
-}
-
-class WrongClock : public testing::Test {
- protected:
-  static constexpr std::chrono::days kYear{365};
-  static constexpr std::uint64_t kKeys = 200;
-
-  WrongClock() {
-    engine_.Open(options_).value();
-    Database database = engine_.Handle();
-    for (std::uint64_t i = 0; i < kKeys; ++i) {
-      database.Put(std::to_string(i), "value", {.expire_after = std::chrono::days(30)}).value();
-    }
-    database.CompactRange().value();
-  }
-
-  void Run(std::chrono::seconds time) {
-    engine_.scheduler().Advance(time);
-    engine_.scheduler().RunUntilIdle();
-  }
-  void ReopenWithError(milliseconds error) {
-    engine_.Close().value();
-    engine_.SetWallClockError(error);
-    engine_.Open(options_).value();
-  }
-  std::uint64_t Scanned() {
-    std::uint64_t count = 0;
-    Iterator rows = engine_.engine().NewIterator({});
-    for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
-      ++count;
-    }
-    return count;
-  }
-
-  const Options options_{.sync_interval = milliseconds(1'000)};
-  TestEngine engine_;
-};
-
-TEST_F(WrongClock, HidesEntriesFromGetAndScanOnlyWhileItLasts) {
-  engine_.SetWallClockError(kYear);
-  EXPECT_EQ(Scanned(), 0u);
-  EXPECT_EQ(engine_.Get("7").value(), std::nullopt);
-  Run(std::chrono::minutes(9));
-  engine_.engine().CompactRange({}).value();
-  EXPECT_EQ(Scanned(), 0u);
-  engine_.SetWallClockError(milliseconds(0));
-  EXPECT_EQ(Scanned(), kKeys);
-  EXPECT_EQ(engine_.Get("7").value(), "value");
-}
-
-TEST_F(WrongClock, DestroysNothingAtOpen) {
-  for (const milliseconds error : {milliseconds(kYear), milliseconds(kYear), milliseconds(0)}) {
-    ReopenWithError(error);
-    Run(std::chrono::seconds(3));
-    engine_.engine().CompactRange({}).value();
-  }
-  EXPECT_EQ(Scanned(), kKeys);
-}
-
-TEST_F(WrongClock, IsBelievedOnceItHasKeptPace) {
-  engine_.SetWallClockError(kYear);
-  Run(std::chrono::minutes(11));
-  EXPECT_EQ(engine_.EntriesInTables(), 0u);
-}
-
-TEST_F(WrongClock, DoesNotKeepBriefProgramsFromReclaimingSpace) {
-  ReopenWithError(kYear);
-  Run(std::chrono::seconds(1));
-  EXPECT_EQ(engine_.EntriesInTables(), kKeys);
-  ReopenWithError(kYear + std::chrono::hours(1));
-  engine_.scheduler().RunUntilIdle();
-  EXPECT_EQ(engine_.EntriesInTables(), 0u);
 }
 
 }  // namespace

@@ -135,7 +135,7 @@ TEST_F(KeysOnly, ATransactionSeesItsWritesAndValidatesItsReads) {
 
   Transaction expires = database_.Begin();
   expires.Put("seen", expires.Contains("expiring").value() ? "yes" : "no");
-  test_.SetWallClockError(seconds(100));
+  test_.clock().Advance(seconds(100));
   EXPECT_EQ(expires.Commit().error().code, ErrorCode::kConflict);
 }
 
@@ -182,7 +182,7 @@ TEST(KeysOfDenseTables, AreReadWithoutExpandingAPage) {
   validated.Commit().value();
   EXPECT_LT(database.GetStatistics().cache_bytes, cached + 10 * kRowBytes);
 
-  test.SetWallClockError(seconds(100));
+  test.clock().Advance(seconds(100));
   EXPECT_EQ(database.Count({.prefix = "1"}).value(), kRows / 2);
   EXPECT_FALSE(database.Contains(keys[2]).value());
 }

@@ -182,8 +182,17 @@ class EngineRun {
       case 9: engine_.scheduler().Advance(std::chrono::milliseconds(random_.Below(300))); break;
       case 10: model_.Require(engine_.engine().Verify(), "verify"); break;
       case 11: Sleep(); break;
+      case 12:
+      case 13: StepClock(); break;
       default: break;
     }
+  }
+
+  // An idle database would notice the step only at its next poll.
+  void StepClock() {
+    engine_.SetWallClockError(std::chrono::days(365) * (static_cast<int>(random_.Below(3)) - 1));
+    engine_.clock().set_synchronized(engine_.clock().wall_error().count() == 0 && random_.OneIn(2));
+    engine_.engine().core().state.setup.housekeeping->Wake();
   }
 
   void Sleep() {
@@ -218,6 +227,9 @@ class EngineRun {
       engine_.CrashByKill();
     } else {
       model_.Require(engine_.Close(), "close");
+      if (random_.OneIn(2)) {
+        engine_.clock().Reboot();
+      }
     }
     Open();
     run_.CompareAll();

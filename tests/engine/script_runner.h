@@ -179,6 +179,10 @@ class ScriptRunner {
   // Makes the script keep its files across kills.
   void ExpectReaders() { has_readers_ = true; }
 
+  // Gives every put a lifetime that outlasts the script.
+  void UseLifetimes() { has_lifetimes_ = true; }
+  bool has_lifetimes() const { return has_lifetimes_; }
+
   // Makes values resemble each other, and all compactions write dense tables. Call before Open.
   void UseDenseTables() {
     is_dense_ = true;
@@ -247,6 +251,9 @@ class ScriptRunner {
         is_refused = is_refused || !operation.value;
       } else if (operation.until) {
         batch.DeleteRange(operation.key, *operation.until);
+      } else if (operation.value && has_lifetimes_) {
+        batch.Put(operation.key, *operation.value,
+                  TimePointOf(engine_.engine().UnixNow() + std::chrono::days(30)));
       } else if (operation.value) {
         batch.Put(operation.key, *operation.value);
       } else {
@@ -473,6 +480,7 @@ class ScriptRunner {
   std::vector<Error> errors_;
   bool write_failed_ = false;
   bool has_readers_ = false;
+  bool has_lifetimes_ = false;
   bool is_dense_ = false;
   bool is_packed_ = false;
   std::string wrong_;

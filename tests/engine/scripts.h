@@ -366,6 +366,25 @@ inline void DefaultDurability(ScriptRunner& runner, unsigned scale) {
   }
 }
 
+// Each step makes the next tick, open or close write SUPER.
+inline void ClockSteps(ScriptRunner& runner, unsigned scale) {
+  runner.UseLifetimes();
+  runner.Open();
+  for (unsigned round = 0; round < 4 * scale; ++round) {
+    WriteSome(runner, 12, 40, 20);
+    runner.engine().SetWallClockError(std::chrono::days(round % 2 == 0 ? 365 : 0));
+    WriteSome(runner, 3, 40, 20);
+    switch (round % 4) {
+      case 0: runner.Flush(); break;
+      case 1: runner.KillAndReopen(); break;
+      case 2: runner.Advance(std::chrono::milliseconds(400)); break;
+      default: runner.Reopen();
+    }
+    runner.Run();
+  }
+  runner.Compact();
+}
+
 inline std::vector<Script> AllScripts() {
   return {
       {"PutsOfMixedDurability", PutsOfMixedDurability},
@@ -391,6 +410,7 @@ inline std::vector<Script> AllScripts() {
        .depends_on_wal_append = false},
       {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false},
       {.name = "DefaultDurability", .run = DefaultDurability, .durability = Options().durability},
+      {.name = "ClockSteps", .run = ClockSteps, .depends_on_wal_append = false},
       {.name = "Counters", .run = Counters, .depends_on_wal_append = false},
       {.name = "EarlyRollOvers", .run = EarlyRollOvers, .depends_on_wal_append = false},
       {.name = "EarlyRollOversWithoutWal", .run = EarlyRollOvers, .wal = false}};

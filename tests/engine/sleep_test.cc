@@ -151,7 +151,6 @@ TEST_F(Sleep, EndsWhenADeadTableIsReleased) {
 
 TEST_F(Sleep, EndsWhenDataExpires) {
   Open();
-  RunFor(12min);  // Confirms the wall clock.
   AddTableThatExpiresIn(90s);
   RunFor(89s);
   ASSERT_GT(test_.EntriesInTables(), 100u);
@@ -159,15 +158,14 @@ TEST_F(Sleep, EndsWhenDataExpires) {
   EXPECT_EQ(test_.EntriesInTables(), 1u);
 }
 
-TEST_F(Sleep, FollowsAStepOfTheWallClock) {
+TEST_F(Sleep, StoresAStepOfTheWallClock) {
   Open();
   AddTableThatExpiresIn(24h);
   ASSERT_TRUE(FallAsleep(test_));
   test_.SetWallClockError(48h);
-  RunFor(9min);
-  ASSERT_GT(test_.EntriesInTables(), 100u);
-  RunFor(3min);
-  EXPECT_EQ(test_.EntriesInTables(), 1u);
+  RunFor(12min);
+  EXPECT_GT(test_.EntriesInTables(), 100u);
+  EXPECT_EQ(Superblock::Read(test_.memory(), kTestDirectory).value().time.value().offset, 48h);
 }
 
 TEST_F(Sleep, PollsANearlyFullDiskMoreOften) {

@@ -368,10 +368,6 @@ TEST(BriefClose, FreesExpiredData) {
   store.test.scheduler().Advance(2min);
   store.test.Open(store.options).value();
   store.Reopen();
-  store.test.Close().value();
-  store.test.scheduler().Advance(11min);  // Confirms the time.
-  store.test.Open(store.options).value();
-  store.Reopen();
   EXPECT_LT(store.meter.space(), 10 * kRecordBytes);
 }
 

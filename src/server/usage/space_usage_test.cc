@@ -312,7 +312,7 @@ TEST_F(SpaceUsage, CountsOverwrittenDeletedAndExpiredDataAsOld) {
     test_.Delete("deleted/" + Digits(i)).value();
   }
   database.DeleteRange("dropped/", "dropped0").value();
-  test_.scheduler().SetWallClockError(std::chrono::seconds(2));
+  test_.clock().Advance(std::chrono::seconds(2));
   const auto check = [this](const SamplingBudget& budget, double error) {
     const AreaSpace keys = Measure({.budget = budget}).at(0);
     const std::pair<const char*, double> old_shares[] = {

@@ -9,7 +9,7 @@ firn_test(archive_test SHARDS 2
   TIMED ArchiveOnABadDay.Soak ArchiveDeployments.Soak)
 # These need no OpenSSL, which some platforms' builds lack.
 firn_test(plain_archive_test
-  SOURCES backlog_read_test.cc
+  SOURCES backlog_read_test.cc expiry_test.cc
     cold_test.cc commit_path_test.cc history_test.cc missing_manifests_test.cc moment_test.cc
     outage_test.cc place_test.cc proof_test.cc reader_test.cc restart_test.cc threads_test.cc
     sleep_test.cc long_history_test.cc transfer_cost_test.cc writers_test.cc

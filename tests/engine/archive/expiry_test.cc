@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An archive carries the time by which its keys expire.
+#include <chrono>
+
+#include "engine/archive/archive_testing.h"
+
+namespace firn::archive_testing::expiry {
+
+class ArchivedExpiry : public ::testing::Test {
+ protected:
+  // The key is written while the clock is a year behind.
+  void SetUp() override {
+    machine_.scheduler->Advance(std::chrono::years(5));
+    machine_.scheduler->SetWallClockError(-8760h);
+    machine_.Open().value();
+    machine_.database.Put("key", "value", {.expire_after = 24h}).value();
+    machine_.database.SyncArchive().value();
+  }
+
+  void ExpectKeyToLiveForADay() {
+    EXPECT_EQ(machine_.Restore().value(), (Content{{"key", "value"}}));
+    const Reader reader = machine_.OpenReader().value();
+    EXPECT_EQ(reader->Get("key").value(), "value");
+    machine_.scheduler->manual_clock().Advance(24h);
+    EXPECT_EQ(reader->Get("key").value(), std::nullopt);
+    EXPECT_EQ(machine_.Restore().value(), Content{});
+  }
+
+  TestArchive machine_;
+};
+
+TEST_F(ArchivedExpiry, FollowsACorrectionWhileTheWriterRuns) {
+  machine_.scheduler->SetWallClockError(0h);
+  machine_.Run(3min, 1s);
+  ExpectKeyToLiveForADay();
+}
+
+TEST_F(ArchivedExpiry, FollowsACorrectionJustBeforeTheClose) {
+  machine_.scheduler->SetWallClockError(0h);
+  machine_.Close().value();
+  ExpectKeyToLiveForADay();
+}
+
+TEST_F(ArchivedExpiry, FollowsACorrectionBetweenTwoRuns) {
+  machine_.Close().value();
+  machine_.scheduler->SetWallClockError(0h);
+  machine_.Open().value();
+  machine_.Close().value();
+  ExpectKeyToLiveForADay();
+}
+
+}  // namespace firn::archive_testing::expiry
