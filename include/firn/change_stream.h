@@ -84,10 +84,10 @@ class ChangeStream {
   // expires at `entry.expires`. Any other key keeps its expiry.
   //
   // Compare expiry times with this time, not with your clock, so that a copy stays exact however
-  // late it reads the changes. In an embedded database, a snapshot hides a key that expires while
-  // you scan it for the first copy. So if a change that was written before the scan ended creates a
-  // key, copy that key again from a new snapshot. Then skip the key's changes up to that snapshot's
-  // sequence.
+  // late it reads the changes. In an embedded database, a write that was under way when the
+  // snapshot of the first copy was taken can have an earlier time than that snapshot. If such a
+  // change creates a key, copy that key again from a new snapshot, and skip its changes up to that
+  // one's sequence.
   std::optional<std::chrono::system_clock::time_point> write_time() const;
 
  private:

@@ -238,11 +238,11 @@ TEST_F(Clocks, AReaderHasTheWritersTime) {
   CreateWhileBehind();
   const Environment process = OtherProcess();
   Reader reader = OpenReaderOn(process);
-  const Snapshot snapshot = reader->TakeSnapshot();
-  EXPECT_EQ(reader->Count().value(), kKeys);
+  const Snapshot snapshot = reader.database().TakeSnapshot();
+  EXPECT_EQ(reader.database().Count().value(), kKeys);
   static_cast<SteppedScheduler&>(*process.scheduler).manual_clock().Advance(kLifetime);
-  EXPECT_EQ(reader->Count().value(), 0u);
-  EXPECT_EQ(reader->Count({.snapshot = &snapshot}).value(), kKeys);
+  EXPECT_EQ(reader.database().Count().value(), 0u);
+  EXPECT_EQ(reader.database().Count({.snapshot = &snapshot}).value(), kKeys);
 }
 
 TEST_F(Clocks, ATornSlotDoesNotLoseTheTime) {

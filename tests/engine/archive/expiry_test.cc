@@ -21,9 +21,9 @@ class ArchivedExpiry : public ::testing::Test {
   void ExpectKeyToLiveForADay() {
     EXPECT_EQ(machine_.Restore().value(), (Content{{"key", "value"}}));
     const Reader reader = machine_.OpenReader().value();
-    EXPECT_EQ(reader->Get("key").value(), "value");
+    EXPECT_EQ(reader.database().Get("key").value(), "value");
     machine_.scheduler->manual_clock().Advance(24h);
-    EXPECT_EQ(reader->Get("key").value(), std::nullopt);
+    EXPECT_EQ(reader.database().Get("key").value(), std::nullopt);
     EXPECT_EQ(machine_.Restore().value(), Content{});
   }
 
