@@ -189,8 +189,7 @@ class Database {
   // password or a missing permission is kInvalidArgument. Options that tune files and memory have
   // no effect, `error_if_exists` always fails, and merge operators and compaction filters return
   // kUnsupported. Each new connection reads the certificate files again. Error messages never show
-  // the URL's password or token. Every member must support cluster level 7 (CHANGELOG.md lists the
-  // level of each release).
+  // the URL's password or token.
   //
   // "firn://db1,db2/search", or "?keyspace=search" after a socket's path, opens that keyspace.
   // Percent-encode any punctuation in the name other than "-._~". A missing keyspace is created, or

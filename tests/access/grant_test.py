@@ -12,8 +12,6 @@ STALE: dict[str, object] = {"consistency": {"stale": {}}}
 
 def test_lagging_member_catches_up_before_it_refuses(start_members: Callable[[], Guarded]) -> None:
     guarded = start_members()
-    # Raises the cluster level, which takes every member.
-    guarded.must(OWN_DATABASE + "Keyspace", open={"name": b"old", "create_if_missing": True})
     leader = guarded.must(OWN_CLUSTER + "GetStatus").leader_address
     away = next(node for node in reversed(guarded.nodes) if node.addresses["client"] != leader)
     own = away.addresses["client"]

@@ -34,13 +34,10 @@ firn_cluster_test(serializability serializability processes)
 firn_cluster_test(transaction transaction processes)
 firn_python_test(cluster.undo_lifetimes processes PYTEST undo_lifetimes_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
-firn_cluster_test(upgrade upgrade extended -k 0.6.0)
+firn_cluster_test(upgrade upgrade extended -k "not an_older_cluster")
 set_tests_properties(cluster.upgrade PROPERTIES COST 3)  # It builds that release.
-firn_cluster_test(keyspace_commands keyspace_commands processes -k "not earlier_release")
-firn_cluster_test(keyspace_commands.mixed keyspace_commands outside -k earlier_release)
-firn_cluster_test(upgrade.older upgrade outside -k "not 0.6.0" ${agent})
-set_tests_properties(cluster.upgrade.older cluster.keyspace_commands.mixed
-  PROPERTIES RESOURCE_LOCK release)  # Both build 0.4.0.
+firn_cluster_test(keyspace_commands keyspace_commands processes)
+firn_cluster_test(upgrade.older upgrade outside -k an_older_cluster)  # It builds 0.5.0.
 firn_cluster_test(mirror.timed mirror timed ${agent})
 firn_cluster_test(random_faults.timed random_faults timed)
 firn_cluster_test(serializability.timed serializability timed)

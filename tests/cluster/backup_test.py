@@ -91,7 +91,6 @@ async def test_large_values_go_to_blob_files_and_survive_a_restore(grown, tmp_pa
                 await client.Put(key=key, value=written[key])
                 return list(node.directory.glob("data/store-*/*.blob"))
 
-            # The first flush asks for the cluster level that allows them.
             await until_async(write_and_find_blob_files, "a blob file")
         run("flush", "--node", node.client_address)
         assert ".blob" in run("levels", "--node", node.client_address).stdout

@@ -11,7 +11,6 @@ import subprocess
 import grpc
 import pytest
 
-import releases
 from archiving import Member, cluster_of, moment
 from faulty_machine import FaultyMachine, build_library
 from firn.v1 import database_pb2, database_pb2_grpc
@@ -357,46 +356,3 @@ def test_a_stopped_nodes_store_is_read_and_never_rewritten(node, tmp_path):
         for words in ("compact", "flush", "keyspace drop users --yes", "put k v", "load -", "watch"):
             for path in (directory, store):
                 assert "belongs to a node" in run(*words.split(), "--data", path, exit_code=2).stderr
-
-
-def use_nothing_new(node):
-    dump = lines_of({"key": "a", "value": "v" * 2_000})
-    node.firn("load", "-", given=dump)
-    before = moment()
-    node.firn("del", "a")
-    assert "1 recreated" in node.firn("undo", "--prefix", "a", "--to", before).stdout
-    node.firn(*NUMBER_ROWS, "--append", given="n\nx\ny\nz\n")
-    node.firn("cas", "b", "--if-absent", "1")
-    assert list(json.loads(node.firn("get", "b", "--json").stdout)) == ["found", "value", "revision"]
-    node.firn("del", "b")
-    assert node.firn("dump", "--strict", "--start", "a").stdout == dump
-
-
-def test_only_commands_that_write_raise_the_level(tmp_path):
-    with Member(tmp_path / "node", etcd_listen="") as node:
-        node.start()
-        node.firn("shell", "--json", given="count\nkeyspaces\n")
-        node.firn("dump")
-        node.firn("get", "a", "--keyspace", "typo", exit_code=2)
-        node.firn("watch", exit_code=4)
-        assert "every member supports" not in node.log()
-        node.firn("put", "a", "1")
-        node.await_log("supports session IDs")
-
-
-def test_a_member_of_an_earlier_release_is_named_only_by_what_needs_a_newer_one(tmp_path):
-    with (Member(tmp_path / "old", tmp_path / "archive") as old,
-          Member(tmp_path / "new", tmp_path / "archive") as new):
-        old.program = releases.build("0.4.0")
-        new.start(join=old.start().addresses["client"])
-        until(lambda: old.firn("members").stdout.count("voter") == 2, "two voters", old, new)
-        for leader, name in ((old, old.addresses["client"]), (new, f"member {old.addresses['node']}")):
-            old.firn("transfer", leader.addresses["node"])
-            for node in (old, new):
-                use_nothing_new(node)
-            before = leader.keys()
-            for words in ("put k v --ttl 1h", "cas k --if-absent v --ttl 1h", "load -",
-                          "put k v --keyspace a --create", "flush --keep-changes 1h"):
-                said = leader.firn(*words.split(), given=DUMP, exit_code=4).stderr
-                assert name in said and "upgrade" in said, said
-            assert leader.keys() == before

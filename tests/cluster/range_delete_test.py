@@ -9,30 +9,20 @@ import firn
 from archiving import Member, moment, noise, restored
 from cluster import Cluster
 from firn.v1 import kv_pb2, kv_pb2_grpc
-from waiting import SECONDS_MAX, until_async
+from waiting import SECONDS_MAX
 
 
 async def delete_through(node, key):
     """Lets the node forward the call, which the client would send to the leader."""
     async with grpc.aio.insecure_channel(node.client_address) as channel:
         request = kv_pb2.DeleteRangeRequest(start=key, end=key + b"\0")
-
-        async def response():
-            try:
-                return await kv_pb2_grpc.KVServiceStub(channel).DeleteRange(
-                    request, timeout=SECONDS_MAX)
-            except grpc.aio.AioRpcError as error:  # Another call is raising the level.
-                assert error.trailing_metadata()["firn-reason"] == "OVERLOADED", error
-                return None
-
-        return await until_async(response, "the cluster level is raised")
+        await kv_pb2_grpc.KVServiceStub(channel).DeleteRange(request, timeout=SECONDS_MAX)
 
 
 @pytest.mark.parametrize("restarts", [False, True])
 async def test_the_first_range_deletes_need_only_a_majority(grown, restarts):
     async with grown(Cluster(), 3) as cluster, cluster.client(timeout=SECONDS_MAX) as client:
         await client.BatchWrite(operations=[("put", key, "") for key in "abcdefgh"])
-        await cluster.levels_recorded()
         down = await cluster.leader()
         down.kill()
         others = [node for node in cluster.nodes if node is not down]

@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """DatabaseService.Exchange: many operations in one call, each with its own outcome."""
 import itertools
-import socket
 
 import grpc
 import pytest
 
-from database_client import ALWAYS, COUNT, Client, delete, key, prefix, put, refused
-from firn.v1 import cluster_pb2, database_pb2, kv_pb2
+from database_client import ALWAYS, COUNT, delete, key, prefix, put, refused
+from firn.v1 import database_pb2, kv_pb2
 from scrape import Scrape, expected_limit
-from servers import FirnWithStubs
 from waiting import until
 
 MIB = 1 << 20
@@ -300,19 +298,6 @@ def test_a_failure_of_the_commits_leaves_the_reads_their_outcomes(members):
     linearizable, stale = exchange(follower, reads=[get(b"a"), get(b"a", consistency={"stale": {}})]
                                    ).reads
     assert isinstance(linearizable, tuple) and stale.results[0].entries
-
-
-def test_commits_name_the_member_that_keeps_the_level_down(tmp_path):
-    with FirnWithStubs(tmp_path) as node, Client(node) as db, socket.socket() as silent:
-        node.put(b"k", b"v")
-        silent.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{silent.getsockname()[1]}"
-        node.cluster.AddMember(cluster_pb2.AddMemberRequest(
-            directory_id="0123456789abcdef", peer_address=address, client_address=address))
-        outcomes = exchange(db, reads=[get(b"k")], commits=[{}, {}])
-        assert outcomes.commits_failure == ("CLUSTER_LEVEL_TOO_LOW", "NOT_APPLIED")
-        assert "level 9, but member 2" in outcomes.all.commits_failure.message
-        assert outcomes.reads[0].results[0].entries
 
 
 def test_compressed_calls_get_all_their_responses(db):

@@ -24,7 +24,6 @@ def restore(node: Node, backup: pathlib.Path) -> None:
 
 @contextlib.contextmanager
 def new_cluster(address: str) -> Iterator[None]:
-    """It has no port for etcd's API, so only a session makes its cluster level rise."""
     with FirnServer() as node:
         node.wrapper = Node.wrapper
         node.serve({"tick": "10ms", "durability": "process", "listen": address})

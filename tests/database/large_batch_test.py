@@ -3,14 +3,13 @@
 import os
 import pathlib
 import re
-import socket
 
 import grpc
 import pytest
 
 import firn
 from database_client import COUNT, Client, key, prefix, put, refused, status_of
-from firn.v1 import cluster_pb2, database_pb2, kv_pb2
+from firn.v1 import database_pb2, kv_pb2
 from scrape import expected_limit
 from servers import FirnWithStubs
 from users import DENIED, Users
@@ -19,7 +18,6 @@ from wire import fill
 
 MIB = 1 << 20
 MANY = 70_000  # More than an entry has revisions.
-RAISED = "every member supports large batches"
 PATHS = {"Commit": "/firn.v1.DatabaseService/Commit", "BatchWrite": "/firn.v1.KVService/BatchWrite"}
 METHODS = pytest.mark.parametrize("method", PATHS)
 
@@ -100,31 +98,13 @@ def test_the_library_and_the_grpc_client_have_no_limit_of_their_own(db):
 
 
 @METHODS
-def test_a_large_batch_raises_the_level_and_applies_once(tmp_path, method):
+def test_a_large_batch_applies_once(tmp_path, method):
     with FirnWithStubs(tmp_path) as node, Client(node) as db:
-        node.put(b"a", b"v")
-        send(db, "BatchWrite", puts("BatchWrite", 30_000, b"narrow"))
-        assert RAISED not in node.log()
-        send(db, method, puts(method, MANY, b"wide"))
-        assert RAISED in node.log()
         request_id = {"session": db.call("OpenSession").session, "sequence": 1}
         revision = send(db, method, puts(method, MANY), request_id=request_id)
         db.call("Delete", key=b"k0000000")
         assert send(db, method, puts(method, MANY), request_id=request_id) == revision
         assert count_of(db) == MANY - 1
-
-
-def test_the_refusal_names_the_member_that_keeps_the_level_down(tmp_path):
-    with FirnWithStubs(tmp_path) as node, Client(node) as db, socket.socket() as silent:
-        node.put(b"a", b"v")
-        silent.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{silent.getsockname()[1]}"
-        node.cluster.AddMember(cluster_pb2.AddMemberRequest(
-            directory_id="0123456789abcdef", peer_address=address, client_address=address))
-        with refused("REFUSED", "operations needs cluster level 9, but member 2 is unreachable"):
-            send(db, "BatchWrite", puts("BatchWrite", 30_001))
-        send(db, "BatchWrite", puts("BatchWrite", 30_000))
-        assert count_of(db) == 30_000
 
 
 @pytest.mark.parametrize("method, overhead", [("Commit", 4), ("BatchWrite", 8)])

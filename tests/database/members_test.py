@@ -1,43 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cluster level, holds, snapshots and polls across members."""
-import socket
-
-from database_client import ALWAYS, Client, key, prefix, put, refused
+from database_client import ALWAYS, key, prefix, put, refused
 from firn.v1 import cluster_pb2
 from servers import FirnWithStubs
-from waiting import until
-
-RAISED = "every member supports transactions"
+from waiting import SECONDS_MAX, until
 
 
-def test_only_writes_raise_the_level_and_none_fails_for_another(tmp_path):
-    with FirnWithStubs(tmp_path) as node, Client(node) as db:
-        node.put(b"k", b"v")
-        read = db.read(key(b"k"), open_snapshot=ALWAYS, hold={"id": 1}, release_hold_id=2)
-        assert not db.names()
-        db.call("Keyspace", configure={"keep_changes_for_ms": 0})
-        for action in {"open": {"name": b"a"}}, {"drop": {"name": b"a", "number": 1}}:
-            with refused("KEYSPACE_NOT_FOUND"):
-                db.call("Keyspace", **action)
-        assert RAISED not in node.log()
-        calls = [db.start(method, **fields) for method, fields in [
-            ("Commit", {"read_sets": [read.read_set]}), ("DeleteRange", {"end": b"b"})] * 20]
-        assert all(call.result().revision for call in calls)
-        node.await_log(RAISED)
-
-
-def test_refusal_names_the_member_that_keeps_the_level_down(tmp_path):
-    with FirnWithStubs(tmp_path) as node, Client(node) as db, socket.socket() as silent:
-        node.put(b"k", b"v")
-        silent.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{silent.getsockname()[1]}"
-        node.cluster.AddMember(cluster_pb2.AddMemberRequest(
-            directory_id="0123456789abcdef", peer_address=address, client_address=address))
-        for call in (db.commit, db.keep_changes, lambda: db.open(b"a"),
-                     lambda: db.read(hold={"id": 1, "spans": [prefix()]})):
-            with refused("REFUSED", "needs cluster level 7, but member 2 is unreachable"):
-                call()
-        assert db.keys(prefix()) == [b"k"]
+def test_a_new_node_has_its_highest_level_as_soon_as_it_is_ready(tmp_path):
+    with FirnWithStubs(tmp_path) as node:
+        status = node.cluster.GetStatus(cluster_pb2.GetStatusRequest(), timeout=SECONDS_MAX)
+        assert status.cluster_level.level == status.supported_level
 
 
 def test_snapshot_survives_its_leader_and_a_member_without_quorum_ends_its_polls(members):

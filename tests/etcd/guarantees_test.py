@@ -20,7 +20,6 @@ ALL = {"key": b"\0", "range_end": b"\0"}
 
 
 def put_keys(server: Firn, keys: list[bytes], per_request: int) -> None:
-    until(lambda: "every member supports" in server.log(), "the cluster level is raised")
     with Wire(server.address) as wire:
         for first in range(0, len(keys), per_request):
             wire.call("KV/Txn", {"success": [{"request_put": {"key": key}}

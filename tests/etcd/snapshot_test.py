@@ -146,7 +146,6 @@ def test_import_keeps_a_put_that_its_revision_deletes(etcdctl, tmp_path):
         old.call("KV/Txn", {"success": [{"request_put": {"key": b"k", "value": b"v"}},
                                         {"request_delete_range": ALL}]})
         etcdctl("--endpoints", etcd.address, "snapshot", "save", tmp_path / "etcd.db")
-        server.await_log("every member supports leases that age across leaders")
         firn("import", tmp_path / "etcd.db", "--endpoint", server.address)
         replay = {"create_request": {**ALL, "start_revision": 1}}
         theirs, ours = (wire.stream("Watch/Watch", iter([replay])) for wire in (old, new))

@@ -4,7 +4,6 @@ with ephemeral ports and a temporary directory."""
 import asyncio
 import contextlib
 import pathlib
-import re
 import tempfile
 from collections.abc import Iterator
 from typing import Any
@@ -79,12 +78,6 @@ class Cluster:
 
     def client(self, **options):
         return firn.Client(self.endpoints, tls=self._tls, **options)
-
-    async def levels_recorded(self):
-        """Waits until the cluster has recorded a level for every node."""
-        line = r"recorded the members' levels\D+" + ",".join([r"\d+:\d+"] * len(self.nodes))
-        await until_async(lambda: any(re.search(line, node.log()) for node in self.nodes),
-                          "every member's level is recorded", *self.nodes)
 
     async def leader(self):
         """Waits for a leader and returns it."""

@@ -31,7 +31,7 @@ firn_python_test(manual.deploy processes PYTEST deploy_test.py)
 firn_python_test(manual.ops processes PYTEST ops_test.py -k "not test_rollback")
 firn_python_test(manual.ops.rollback outside PYTEST ops_test.py -k test_rollback
   ENVIRONMENT FIRN_RELEASES=${PROJECT_BINARY_DIR}/releases)
-set_tests_properties(manual.ops.rollback PROPERTIES DEPENDS cluster.upgrade.older)  # That builds the releases.
+set_tests_properties(manual.ops.rollback PROPERTIES DEPENDS cluster.upgrade)  # That builds the release.
 if(FIRN_NODE)
   firn_python_test(manual.nodejs slow PYTEST nodejs_test.py ENVIRONMENT
     FIRN_NODE_PACKAGE=${FIRN_NODE_PACKAGE} FIRN_PRELOAD=${FIRN_SANITIZER_RUNTIME})

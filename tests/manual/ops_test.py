@@ -4,7 +4,6 @@
 Each host is a loopback address with its own /etc, /var/lib, /var/backups and /usr/local/bin. A
 shell function stands in for systemctl; tests/install covers the service under systemd."""
 import json
-import os
 import pathlib
 import random
 import re
@@ -17,13 +16,13 @@ import pytest
 from mixed_sample import LEASED, contents, sample_in, write_sample
 from pages import DOCS, Shell, sections
 from program import PROGRAM
+from releases import LAST_RELEASE, build
 from waiting import until
 
 TOOLS = ("age", "curl", "etcdctl", "jq", "prometheus", "promtool", "strace", "systemd-analyze",
          "zstd")
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
 
-OLD_RELEASE = "0.2.0-pre"  # The last one without cluster level 1.
 NODES = (1, 2, 3)
 ENDPOINTS = "db1:7101,db2:7101,db3:7101"
 SYSTEMCTL = r"""
@@ -93,9 +92,7 @@ class Hosts:
         address = f"127.0.1.{host}"
         settings = {"data": "/var/lib/firn", "join": ENDPOINTS, "listen": f"{address}:7101",
                     "peer_listen": f"{address}:7201", "http_listen": f"{address}:7301",
-                    "etcd_listen": f"{address}:2379", **overrides}
-        if self.programs[host] == PROGRAM:  # Earlier releases do not know the setting.
-            settings["bootstrap"] = "majority"
+                    "etcd_listen": f"{address}:2379", "bootstrap": "majority", **overrides}
         (self.shell.directory / f"db{host}/etc/firn/firn.toml").write_text("".join(
             f'{name.replace("_", "-")} = "{value}"\n' for name, value in settings.items()))
 
@@ -197,10 +194,7 @@ def _hosts(tmp_path: pathlib.Path) -> Iterator[Hosts]:
 
 @pytest.fixture(name="old")
 def _old() -> pathlib.Path:
-    program = pathlib.Path(os.environ["FIRN_RELEASES"], OLD_RELEASE, "build/dev/bin/firn")
-    if not program.exists():
-        pytest.skip("run cluster.upgrade.older first, which builds the old release")
-    return program
+    return build(LAST_RELEASE)
 
 
 def test_member_is_added_and_removed(hosts: Hosts) -> None:
@@ -392,35 +386,23 @@ def test_survivor_recovers_from_quorum_loss(hosts: Hosts) -> None:
     hosts.run("firn put user:2 Bob")
 
 
-def test_rollback_needs_the_backup_after_the_last_etcd_node(hosts: Hosts,
-                                                            old: pathlib.Path) -> None:
+def test_rollback_needs_the_backup_after_the_last_node(hosts: Hosts, old: pathlib.Path) -> None:
     hosts.programs = dict.fromkeys(NODES, old)
     hosts.start()
     hosts.follow(2, "upgrade", "Prepare")
     hosts.install(PROGRAM, 3, 2)
     hosts.await_success("firn transfer 3")
-    hosts.await_success("grep 'cannot raise the cluster level' db3.log")
+    hosts.await_success("grep 'the cluster level cannot rise' db3.log")
     hosts.run("etcdctl put mixed yes")
     hosts.install(old, 2, 3)
     assert hosts.run("etcdctl get mixed --print-value-only") == "yes\n"
 
     hosts.install(PROGRAM, 3, 2, 1)
-    hosts.await_success("grep 'every member supports writes that carry their users' db?.log")
+    hosts.await_success("firn status | grep 'cluster level 10 of 10'")
     hosts.programs = dict.fromkeys(NODES, old)
     hosts.run("cd /var/backups; mkdir firn; mv before-upgrade.firn firn/latest", 2)
     hosts.restore()
     assert hosts.run("etcdctl get mixed") == ""
-
-
-def test_rollback_stays_possible_without_the_etcd_api(hosts: Hosts, old: pathlib.Path) -> None:
-    hosts.programs = dict.fromkeys(NODES, old)
-    hosts.start(etcd_listen="")
-    hosts.install(PROGRAM, 3, 2, 1)
-    hosts.load(200)
-    hosts.install(old, 3, 2, 1)
-    hosts.expect_voters(*NODES)
-    assert hosts.run("firn scan --prefix 0 | wc -l") == "200\n"
-    hosts.fail("grep 'every member supports' db?.log")
 
 
 def test_sizing_example_uses_the_defaults_and_prints_its_result(hosts: Hosts) -> None:

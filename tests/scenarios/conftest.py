@@ -64,15 +64,12 @@ def _by_cluster() -> Iterator[Cluster]:
 
 @pytest.fixture(name="by_mapped", scope="session")
 def _by_mapped() -> Iterator[Cluster]:
-    """Members call each other's advertised addresses to raise the cluster's level. So those lead to
-    proxies, which stop listening before any scenario begins."""
+    """The advertised addresses lead to proxies, which stop listening before any scenario begins."""
     def behind_a_proxy(_: int) -> dict[str, str]:
         proxy = proxies.enter_context(TcpProxy(free_address(), listen=free_address()))
         return {"listen": proxy.target, "advertise": proxy.address}
 
     with contextlib.ExitStack() as proxies, running_cluster(settings_of=behind_a_proxy) as cluster:
-        with firn.open(cluster.url) as db:
-            db.keyspace("raises the level")
         proxies.close()
         yield cluster
 

@@ -47,11 +47,8 @@ def start_node(clients: Clients, **settings: object) -> tuple[FirnServer, str]:
 
 
 def start_cluster(clients: Clients) -> Cluster:
-    """Its ports stay reserved, and it has raised its level, for which members call those ports."""
-    cluster = clients.enter_context(running_cluster(settings_of=lambda _: {"listen": free_address()}))
-    with firn.open(cluster.url) as db:
-        db.keyspace("raises the level")
-    return cluster
+    """Its ports stay reserved."""
+    return clients.enter_context(running_cluster(settings_of=lambda _: {"listen": free_address()}))
 
 
 def hide(node: Node) -> None:

@@ -196,10 +196,9 @@ def test_an_idle_node_of_firn_v1_turns_dense_and_commands_show_the_saving(tmp_pa
         for number, value in enumerate(values):
             batch.operations.add(put={"key": b"doc/%d" % number, "value": value})
         node.kv.BatchWrite(batch, timeout=SECONDS_MAX)
-        assert re.search(r"\ncluster level 0 of \d+: no upgrade is pending", ask(node, "status"))
+        assert re.search(r"\ncluster level (\d+) of \1\n", ask(node, "status"))
         ask(node, "flush")
         until(lambda: "files" in ask(node, "levels", "--json"), "dense tables", node)
-        assert "every member supports dense tables" in node.log()
         assert node.get(b"doc/7").value == values[7]
         texts = [ask(node, "levels"), ask(node, "du")]
         reports = [ask(node, "levels", "--json"), ask(node, "du", "--json")]

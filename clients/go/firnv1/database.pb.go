@@ -2198,8 +2198,8 @@ func (x *KeyspaceResponse) GetHasHidden() bool {
 // is atomic. One that would have to wait, as for a hold or for cold rows, fails with CAUSE_NOT_RUN
 // instead of delaying the others, and keeps its hold. So a commit that must follow another belongs
 // in a later call. The only commit of a call waits as in Commit, and may be repeated as a Commit
-// with the same request ID. Any other commits, and the report of an invalid one, need cluster level
-// 9. While the member is short of memory, reads with large responses take turns.
+// with the same request ID. While the member is short of memory, reads with large responses take
+// turns.
 type ExchangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Reads []*ReadRequest         `protobuf:"bytes,1,rep,name=reads,proto3" json:"reads,omitempty"` // At most 1,024.

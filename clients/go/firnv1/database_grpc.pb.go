@@ -40,8 +40,6 @@ const (
 // call. Times are milliseconds since 1970 on the cluster's clock, which follows a majority of the
 // voters. A request with an unknown field or enum value fails with INVALID_ARGUMENT, so no member
 // ignores a newer feature. A member whose release lacks this service answers UNIMPLEMENTED.
-// Commits, holds, and changes to keyspaces or options fail with REFUSED until every member supports
-// them; the other calls work at any cluster level.
 type DatabaseServiceClient interface {
 	// Reads keys and ranges from one state of the database.
 	Read(ctx context.Context, in *ReadRequest, opts ...grpc.CallOption) (*ReadResponse, error)
@@ -156,8 +154,6 @@ type DatabaseService_FollowClient = grpc.ServerStreamingClient[ChangesResponse]
 // call. Times are milliseconds since 1970 on the cluster's clock, which follows a majority of the
 // voters. A request with an unknown field or enum value fails with INVALID_ARGUMENT, so no member
 // ignores a newer feature. A member whose release lacks this service answers UNIMPLEMENTED.
-// Commits, holds, and changes to keyspaces or options fail with REFUSED until every member supports
-// them; the other calls work at any cluster level.
 type DatabaseServiceServer interface {
 	// Reads keys and ranges from one state of the database.
 	Read(context.Context, *ReadRequest) (*ReadResponse, error)

@@ -967,8 +967,7 @@ func (x *DeleteResponse) GetRevision() uint64 {
 }
 
 // Deletes the keys from `start` up to `end` at one revision. The response cannot say how many keys
-// there were. A bound is at most as long as a key. The call fails with REFUSED while a member that
-// is down or older keeps the cluster level below 3. While range tombstones take over an eighth of
+// there were. A bound is at most as long as a key. While range tombstones take over an eighth of
 // the leader's engine memory, the leader admits 1,000 range deletes a second and answers OVERLOADED
 // beyond that, so delete single keys with Delete.
 type DeleteRangeRequest struct {
@@ -1840,7 +1839,7 @@ func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
 
 type OpenSessionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// From cluster level 8, each cluster issues different IDs, all below 2^53, so an unrelated
+	// Each cluster issues different IDs, all below 2^53, so an unrelated
 	// cluster answers SESSION_EXPIRED. A restored cluster keeps the sessions of its backup, with the
 	// results that match its data.
 	Session       uint64 `protobuf:"varint,1,opt,name=session,proto3" json:"session,omitempty"`

@@ -289,8 +289,7 @@ class Client:
         and you can call it again later. Any client of the same user can settle the write, and so
         can the command `firn settle`. The cluster forgets a write after 1,024 more writes of its
         session, or once the session has been idle for an hour. The client that sent the write
-        remembers its last 6,144 answers. Settling needs cluster level 7, and raises the level if it
-        can. While a member does not support that level, the answer is always `"forgotten"`.
+        remembers its last 6,144 answers.
 
         **Reading with the same client is safe without `settle`.** The client settles its own writes
         before its next read or write, and that call raises `Unavailable` if settling takes too

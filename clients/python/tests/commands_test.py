@@ -135,28 +135,13 @@ def test_the_archive_brings_back_the_writes_of_a_deleted_log() -> None:
     run("verify", "--data", "crashed")
 
 
-def test_compact_names_and_obeys_its_flag() -> None:
+def test_compact_obeys_its_flag() -> None:
     fill(compression="lz4")
     shutil.copytree("db", "recorded")
     erase_record()
-    said = run("compact", "--data", "db").stderr
-    assert "writes dense tables" in said and "--compression lz4" in said
+    run("compact", "--data", "db")
     run("compact", "--data", "recorded", "--compression", "dense")
     assert is_dense("db") and is_dense("recorded")
-
-
-def test_compact_warns_while_packed_pages_remain() -> None:
-    with firn.open("db", durability="process") as database:
-        readings = database.keyspace("readings", compression="dense")
-        for row in range(20_000):
-            readings[f"cpu.user,host=web-1/{1_700_000_000 + 10 * row}"] = str(row * 7919 % 100_000)
-    compact = ("compact", "--data", "db", "--compression")
-    assert run(*compact, "dense").stderr == ""
-    assert "packed pages remain" in run(*compact, "lz4").stderr
-    with firn.open("db") as database:  # Follows the warning's advice.
-        database.keyspace("readings", compression="lz4")
-    assert run(*compact, "lz4").stderr == ""
-    assert not is_dense("db")
 
 
 def test_repair_writes_with_the_recorded_compression() -> None:

@@ -79,7 +79,7 @@ TEST_F(MemberTest, WritesNothingAmongMembersOfAnOlderRelease) {
   view_.supported_level = kBaseLevel - 1;
   node_.Start();
   ASSERT_EQ(PhaseAfter(10s), Phase::kFailed);
-  EXPECT_TRUE(node_.progress.failure->context.starts_with("node 2 at n2:2 runs a release before"));
+  EXPECT_TRUE(node_.progress.failure->context.starts_with("node 2 at n2:1 runs a release before"));
   EXPECT_TRUE(node_.All<action::StoreFile>().empty());
 }
 
@@ -87,18 +87,18 @@ TEST_F(MemberTest, StartsAmongSilentMembersAndThoseOfTheBaseLevel) {
   node_.stored.members_to_check = view_.members;
   view_.supported_level = kBaseLevel;
   node_.answer = [this](const Call& call) {
-    return call.addresses.at(0) == "n2:2" ? Result<PeerReply>(view_)
+    return call.addresses.at(0) == "n2:1" ? Result<PeerReply>(view_)
                                           : Error{ErrorCode::kIo, "down"};
   };
   node_.Start();
   EXPECT_EQ(PhaseAfter(0ms), Phase::kOpening);
-  EXPECT_EQ(node_.All<Call>().size(), 2U);
+  EXPECT_EQ(node_.All<Call>().size(), 3U) << "the silent one on both ports";
 }
 
 TEST_F(MemberTest, LeaderAllowsTheNewestLevelOnceEveryMemberAnswersWithIt) {
   node_.seen.cluster_level = kBaseLevel;
   Result<PeerReply> third = Error{ErrorCode::kIo, "down"};
-  node_.answer = [&](const Call& call) { return call.addresses.at(0) == "n3:2" ? third : view_; };
+  node_.answer = [&](const Call& call) { return call.addresses.at(0) == "n3:1" ? third : view_; };
   Lead();
   const auto is_allowed = [this] {
     node_.Run(5s);

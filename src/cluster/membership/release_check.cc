@@ -6,6 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include <memory>
+#include "replica/types/member_addresses.h"
+
 namespace firn::cluster {
 namespace {
 
@@ -26,26 +29,39 @@ bool FailIfTooOld(MachineContext& context, const PeerReply& reply, const std::st
   return true;
 }
 
+// Without a member's id, a call does not ask the transport, which does not run yet.
 void CheckReleases(MachineContext& context, const Identity& self,
                    const std::map<NodeId, Member>& members, const NextStep& next) {
   std::vector<Call> calls;
+  std::vector<Member> asked;
   for (const auto& [id, member] : members) {
     if (id != self.node && !member.is_unstarted()) {
-      // Without an id, because the call must not ask the transport, which does not run yet.
-      calls.push_back(
-          ProbeOf({.id = {}, .member = member, .match = {}}, context.settings.uses_peer_urls));
+      calls.push_back({Port::kPeer, PeerAddressesOf(member)});
+      asked.push_back(member);
     }
   }
-  const auto judge = [&context, self, calls](std::size_t call, const Result<PeerReply>& reply) {
+  const auto is_fit = [&context, self](const Call& call, const Result<PeerReply>& reply) {
     return !reply || reply->cluster != self.cluster ||
-           !FailIfTooOld(context, *reply,
-                         NodeLabel(reply->node) + " at " + calls[call].addresses.front());
+           !FailIfTooOld(context, *reply, NodeLabel(reply->node) + " at " + call.addresses.front());
   };
-  context.CallInTurn({calls, judge, [&context, next] {
-                        if (!context.has_ended()) {
-                          next();
-                        }
-                      }});
+  // The first releases answer only on the client port, and have no peer URLs.
+  const auto retries = std::make_shared<std::vector<Call>>();
+  const auto judge = [=](std::size_t call, const Result<PeerReply>& reply) {
+    if (!reply && asked[call].peer_urls.empty()) {
+      retries->push_back({Port::kClient, SplitAddresses(asked[call].client_address)});
+    }
+    return is_fit(calls[call], reply);
+  };
+  const auto judge_retry = [=](std::size_t call, const Result<PeerReply>& reply) {
+    return is_fit((*retries)[call], reply);
+  };
+  const auto unless_failed = [&context](const NextStep& step) -> NextStep {
+    return [&context, step] { context.has_ended() ? void() : step(); };
+  };
+  const NextStep retry = [=, &context] {
+    context.CallInTurn({*retries, judge_retry, unless_failed(next)});
+  };
+  context.CallInTurn({calls, judge, unless_failed(retry)});
 }
 
 // Only the founder has data, so it is the first leader, and its first write raises the level.
@@ -86,7 +102,7 @@ void UpgradeWatch::AskMembers() {
   std::vector<NodeId> asked;
   for (const MemberStatus& member : context_.seen.status.members) {
     if (member.id != context_.self().node && !member.member.is_unstarted()) {
-      calls.push_back(ProbeOf(member, context_.settings.uses_peer_urls));
+      calls.push_back(ProbeOf(member, /*uses_peer_urls=*/true));
       asked.push_back(member.id);
     }
   }
