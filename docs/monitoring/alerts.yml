@@ -350,7 +350,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by more than a second"
           description: >-
-            Check the node's time synchronization. Keys still expire by the majority's time.
+            Check the node's time synchronization. Keys still expire on time.
       - alert: FirnClocksDisagree
         expr: firn_problem{problem="clocks_disagree"} == 1
         for: 5m
@@ -358,16 +358,5 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds no majority of clocks that agree"
           description: >-
-            Keys may expire late. Check the time synchronization of all voters, and start the voters
-            that are down.
-      - alert: FirnTimeAhead
-        expr: firn_problem{problem="time_ahead"} == 1
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The cluster's time is ahead of its clocks"
-          description: >-
-            Correct the clocks if they are behind. Otherwise wait, because the cluster corrects its
-            time by one minute in every 16. To reset the time at once, stop all writes, take a new
-            backup, and restore that backup instead of the nightly one. See
-            docs/server/backup.md#restore-the-cluster
+            Absolute expiry times may be wrong. Check the time synchronization of all voters, and
+            start the voters that are down.

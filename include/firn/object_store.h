@@ -14,10 +14,12 @@
 //   kIo, kNoSpace     transient. A Put or Delete that failed this way may have been applied.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -66,6 +68,9 @@ class ObjectStore {
 
   // Names the store in messages, such as "s3://bucket/prefix".
   virtual std::string Url() const = 0;
+  // The present time since 1970 by the clock of the store's server, if a recent answer has shown
+  // it. Makes no request. It lets old history be deleted soon after a reboot.
+  virtual std::optional<std::chrono::milliseconds> ServerTime() const { return std::nullopt; }
 };
 
 // Returns a store in `directory`, which the first Put creates. It may be on a network file system,

@@ -131,7 +131,6 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
         {.tree = state_.tree.flushed(),
          .last_sequence = recovered.last_sequence,
          .flush_soon = [this] { return FlushSoon(); },
-         .confirmed_now = [this] { return state_.setup.time->ConfirmedNow(); },
          .time = state_.setup.replicated_time ? nullptr : state_.setup.time,
          .report = [this](const Event& event) { events_.Report(event); },
          .sync_log = [this] { return state_.setup.options.wal ? writes_.Sync() : Result<void>(); },

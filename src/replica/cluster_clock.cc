@@ -14,46 +14,44 @@ namespace {
 
 // Clocks that differ by less agree.
 constexpr std::chrono::milliseconds kAgreementTolerance{250};
-// The monotonic clock is read at every tick. After a longer gap it may have jumped.
-constexpr std::chrono::seconds kMonotonicGapMax{2};
+// The uptime is read at every tick. After a longer gap, the machine may have been suspended.
+constexpr std::chrono::seconds kUptimeGapMax{2};
 // An older reading is from a member that is down. It counts only while it agrees with the majority.
 constexpr std::chrono::seconds kReadingAgeMax{5};
-// A time that is ahead of the clocks loses one part in this many.
-constexpr int kSlewDivisor = 16;
+// A busy leader logs its record this often, which bounds the drift that a restart must bridge.
+constexpr std::chrono::minutes kRecordInterval{1};
 // Makes any offset positive, for QuorumValue.
 constexpr std::int64_t kOffsetBias = std::int64_t{1} << 61;
 
 }  // namespace
 
-ClusterClock::Time ClusterClock::ReadMonotonic() {
-  const Time now = std::chrono::floor<Time>(setup_.clock.Now());
-  if (std::chrono::abs(now - std::exchange(last_monotonic_, now)) > kMonotonicGapMax) {
+ClusterClock::Time ClusterClock::ReadUptime() {
+  const Time now = std::chrono::floor<Time>(setup_.clock.SinceBoot());
+  if (std::chrono::abs(now - std::exchange(last_uptime_, now)) > kUptimeGapMax) {
     readings_.clear();
-    ahead_.reset();
   }
   return now;
 }
 
-void ClusterClock::Tick(bool is_current) {
-  const std::optional<ClusterTime> time = Read();
-  if (time && is_current && !confirmed_ && setup_.applied.time != UnixTime{0}) {
-    confirmed_.emplace(agreed_, ClockRecord{.confirmed = setup_.applied.time_floor,
-                                            .unconfirmed = setup_.applied.time});
-  }
-  std::erase_if(readings_, [this](const auto& entry) {
+void ClusterClock::Tick() {
+  const bool is_due = ticks_ % setup_.config.election_ticks == 0;
+  const std::optional<ClusterTime> time = Read(is_due && setup_.clock.IsSynchronized());
+  const Time wall = offset_ + (record_ ? record_->offset : applied().wall_offset());
+  std::erase_if(readings_, [&](const auto& entry) {
     const auto& [member, reading] = entry;
-    const bool agrees = reading.offsets.low - kAgreementTolerance <= offset_ &&
-                        offset_ <= reading.offsets.high + kAgreementTolerance;
-    return !setup_.applied.members.contains(member) ||
-           (last_monotonic_ - reading.received_at > kReadingAgeMax && !agrees);
+    const bool agrees = reading.offsets.low - kAgreementTolerance <= wall &&
+                        wall <= reading.offsets.high + kAgreementTolerance;
+    return !applied().members.contains(member) ||
+           (last_uptime_ - reading.received_at > kReadingAgeMax && !agrees);
   });
-  if (ticks_++ % setup_.config.election_ticks != 0 && time) {
+  ++ticks_;
+  if (!is_due && (time || (!is_current() && unknown_at_ + 1 < ticks_))) {
     return;
   }
   std::string probe;
   PutLittle(probe, setup_.config.boot);
-  PutLittle(probe, static_cast<std::uint64_t>(last_monotonic_.count()));
-  for (const auto& [id, member] : setup_.applied.members) {
+  PutLittle(probe, static_cast<std::uint64_t>(last_uptime_.count()));
+  for (const auto& [id, member] : applied().members) {
     if (id != setup_.config.id && (!member.is_unstarted() || setup_.is_active(id))) {
       setup_.peers.Send({PeerMessageKind::kClockProbe, id, probe});
     }
@@ -64,6 +62,9 @@ void ClusterClock::ReceiveProbe(NodeId from, std::string_view bytes) {
   if (bytes.size() == 2 * sizeof(std::uint64_t)) {
     std::string report(bytes);
     PutLittle(report, static_cast<std::uint64_t>(setup_.clock.ExactUnixNow().count()));
+    if (logged_ && logged_->boot == boot_ && Read()) {
+      report += Encode(*record_);
+    }
     setup_.peers.Send({PeerMessageKind::kClockReport, from, std::move(report)});
   }
 }
@@ -73,7 +74,7 @@ void ClusterClock::ReceiveReport(NodeId from, std::string_view bytes) {
   const auto boot = in.Little<std::uint64_t>();
   const Time sent(in.Little<std::uint64_t>());
   const Time wall = std::clamp(Time(in.Little<std::uint64_t>()), Time{0}, Time(kOffsetBias / 2));
-  const Time now = ReadMonotonic();
+  const Time now = ReadUptime();
   if (!in.ok() || boot != setup_.config.boot || sent < Time{0} || sent > now) {
     return;
   }
@@ -85,12 +86,22 @@ void ClusterClock::ReceiveReport(NodeId from, std::string_view bytes) {
     reading.offsets = offsets;
   }
   reading.received_at = now;
+
+  // The record is from within the round trip, and the best reading so far says from when.
+  std::optional<TimeRecord> reported = DecodeTimeRecord(in.rest());
+  if (reported && logged_ && reported->boot == logged_->boot && reported->boot != boot_) {
+    const Time middle = (reading.offsets.low + reading.offsets.high) / 2;
+    reported->since_boot = std::clamp(wall - middle, sent, now);
+    reported->boot = boot_;
+    record_ = reported;
+    awaits_report_until_ = 0;
+  }
 }
 
 std::optional<ClusterClock::Offsets> ClusterClock::Agree(Time own) const {
   // Mirrored by its sign, the lowest time that a majority has not passed is a highest value too.
   const auto of_quorum = [&](Time Offsets::* bound, int sign) -> std::optional<Time> {
-    const std::uint64_t value = QuorumValue(setup_.applied.membership, [&](NodeId voter) {
+    const std::uint64_t value = QuorumValue(applied().membership, [&](NodeId voter) {
       const auto found = readings_.find(voter);
       if (voter != setup_.config.id && found == readings_.end()) {
         return std::uint64_t{0};
@@ -115,46 +126,101 @@ std::optional<ClusterClock::Offsets> ClusterClock::Agree(Time own) const {
   return Offsets{nearest, nearest};
 }
 
-std::optional<ClusterClock::Time> ClusterClock::OffsetIfAhead(Time monotonic, Time high) {
-  const Time floor = setup_.applied.time_floor;
-  const auto slewed = [&] {
-    const Time elapsed = monotonic - ahead_->monotonic;
-    return ahead_->time + elapsed - elapsed / kSlewDivisor;
-  };
-  if (ahead_ ? slewed() < floor : monotonic + high + kAgreementTolerance < floor) {
-    ahead_ = {.time = floor, .monotonic = monotonic};
+// A member that has watched the time keeps its own record, unless the leader saw something else.
+void ClusterClock::FollowLog() {
+  const std::optional<TimeRecord>& logged = applied().time_record;
+  if (logged && logged != logged_) {
+    const bool is_own = logged->boot == boot_;
+    if (!record_ ||
+        (!is_own && (logged->gap != record_->gap ||
+                     std::chrono::abs(logged->offset - record_->offset) > kAgreementTolerance))) {
+      record_ = logged;
+      const bool may_be_reported = !is_own && applied().members.size() > 1;
+      awaits_report_until_ = may_be_reported ? ticks_ + setup_.config.election_ticks : 0;
+    }
+    logged_ = logged;
   }
-  if (ahead_ && slewed() <= monotonic + high) {
-    ahead_.reset();
+  if (!record_ && applied().time != UnixTime{0}) {
+    record_ = TimeRecord::OfWallTime(applied().time_floor);
   }
-  return ahead_ ? std::optional(slewed() - monotonic) : std::nullopt;
+  // Every later group has confirmed more, and within one boot the uptime counts that too.
+  if (record_ && record_->boot != boot_) {
+    record_->confirmed = std::max<Time>(record_->confirmed, applied().time_floor);
+  }
 }
 
-std::optional<ClusterTime> ClusterClock::Read() {
-  const Time monotonic = ReadMonotonic();
-  const Time own = setup_.clock.ExactUnixNow() - monotonic;
+void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
+  // Where the clocks disagree, the time that is nearest to the expected one is taken.
+  Time expected = reading.wall;
+  if (record_) {
+    const bool is_same_boot = record_->boot == boot_;
+    expected =
+        record_->wall() + (is_same_boot ? reading.since_boot - record_->since_boot : Time{0});
+  }
+  reading.wall =
+      std::clamp(expected, reading.since_boot + agreed.low, reading.since_boot + agreed.high);
+  if (applied().time == UnixTime{0} && !has_proposed_) {  // Nothing expires yet.
+    record_ = TimeRecord::StartingAt(reading);
+    return;
+  }
+  record_ = Advance(*record_, reading);
+  if (record_->confirmed + kAgreementTolerance < applied().time_floor) {  // The machine was paused.
+    record_->confirmed = applied().time_floor;
+    record_ = Advance(*record_, reading);
+  }
+  // Release 0.6.0 knows no offset, so a step forward hides keys, as a gap does.
+  if (!may_log_record() && record_->offset > UnixTime{0}) {
+    record_->gap += std::exchange(record_->offset, {});
+    record_->stepped = {};
+  }
+}
+
+std::optional<ClusterTime> ClusterClock::Read(bool is_synchronized) {
+  const auto rounded = [](Time time) { return std::chrono::duration_cast<UnixTime>(time); };
+  const Time uptime = ReadUptime();
+  const Time own = setup_.clock.ExactUnixNow() - uptime;
   const std::optional<Offsets> agreed = Agree(own);
   unknown_at_ = agreed ? unknown_at_ : ticks_;
-  is_known_ = agreed &&
+  if (is_current()) {
+    FollowLog();
+  }
+  const bool is_running = record_ && record_->boot == boot_;
+  is_known_ = agreed && is_current() && ticks_ >= awaits_report_until_ &&
               (agreed->low == agreed->high || ticks_ > unknown_at_ + setup_.config.election_ticks);
   if (!is_known_) {
-    offset_ = own;
+    offset_ = is_running ? record_->now() - record_->since_boot : own - applied().wall_offset();
     status_ = {};
     return std::nullopt;
   }
-  const auto rounded = [](Time time) { return std::chrono::duration_cast<UnixTime>(time); };
-  const std::optional<Time> ahead = OffsetIfAhead(monotonic, agreed->high);
-  offset_ = ahead.value_or(agreed->low);
-  status_ = {.own_error = rounded(own - std::clamp(own, agreed->low, agreed->high)),
-             .uncertainty = rounded(ahead ? Time{0} : agreed->high - agreed->low),
-             .time_ahead = rounded(ahead.value_or(agreed->high) - agreed->high)};
-  const UnixTime now = std::max(rounded(monotonic + offset_), UnixTime{1});
-  agreed_.monotonic = monotonic;
-  agreed_.wall = now;
-  const UnixTime confirmed = confirmed_ ? confirmed_->Now() : UnixTime{0};
-  return ClusterTime{.now = now,
-                     .uncertainty = status_.uncertainty,
-                     .floor = ahead ? now : std::clamp(confirmed, UnixTime{0}, now)};
+  const Time own_error = own - std::clamp(own, agreed->low, agreed->high);
+  const bool is_witnessed = is_synchronized && agreed->low == agreed->high &&
+                            std::chrono::abs(own_error) <= kAgreementTolerance;
+  AdvanceRecord(
+      {.boot = boot_, .since_boot = uptime, .wall = uptime + own, .is_witnessed = is_witnessed},
+      *agreed);
+  offset_ = record_->now() - uptime;
+  const UnixTime unlogged = may_log_record() ? UnixTime{0} : -record_->offset;
+  status_ = {.own_error = rounded(own_error),
+             .uncertainty = rounded(agreed->high - agreed->low),
+             .time_ahead = std::max({record_->stepped, unlogged, UnixTime{0}})};
+  return ClusterTime{.now = std::max(rounded(record_->now()), UnixTime{1}),
+                     .floor = rounded(record_->confirmed)};
+}
+
+std::optional<ClusterTime> ClusterClock::ReadForGroup() {
+  std::optional<ClusterTime> time = Read();
+  has_proposed_ = has_proposed_ || time;
+  if (time && may_log_record() &&
+      (SupersedesLog() || !logged_ ||
+       record_->since_boot - logged_->since_boot >= kRecordInterval)) {
+    time->record = record_;
+  }
+  return time;
+}
+
+bool ClusterClock::SupersedesLog() const {
+  return is_known_ && may_log_record() && setup_.raft.role == RaftRole::kLeader &&
+         (!logged_ || record_->Supersedes(*logged_));
 }
 
 }  // namespace firn

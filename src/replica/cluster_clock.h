@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The time by which keys expire: what a majority of the voters' clocks shows (decision 46). A
-// minority of wrong clocks, the leader's included, therefore expires nothing early (I-R45).
+// The time by which a cluster's keys expire (decision 46). As in a directory, it is elapsed time
+// (base/elapsed_time.h), so no step of the wall clocks destroys a key (I-R45).
 //
-// Each member asks the others for their wall clocks once per election timeout, and advances each
-// reading by its own monotonic clock. The round trip bounds the error of a reading. A majority of
-// the clocks has then reached one time, and a majority has not passed another. The true time lies
-// between the two, and they are nearly equal unless a clock is wrong while another is unknown. Keys
-// expire by the earlier time, and their lifetimes count from the later one.
+// The leader measures it with its own uptime, and puts its TimeRecord into the log. The others
+// continue that record with their uptime, and correct it by the reports of the member that wrote
+// it. So the time survives elections and restarts. It has a gap only if no running member has seen
+// it pass.
 //
-// A majority can be wrong too, above all in a cluster of one. As in the library, the floor then
-// follows a step forward only after ten minutes, and until then the time can be turned back. It
-// never passes the floor: if the clocks are set back further, it runs slow until they catch up.
+// The record's wall clock is what a majority of the voters' clocks shows. Each member asks the
+// others once per election timeout, and the round trip bounds the error of a reading. A majority of
+// the clocks has then reached one time, and a majority has not passed another. The two are nearly
+// equal unless a clock is wrong while another is unknown.
 //
 // Runs on the driver's thread.
 #pragma once
@@ -25,9 +25,9 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "db/version/confirmed_clock.h"
+#include "base/elapsed_time.h"
 #include "raft/types.h"
-#include "replica/state/replica_state.h"
+#include "replica/applier.h"
 #include "replica/types/command.h"
 #include "replica/types/driver_config.h"
 #include "replica/types/peer_message.h"
@@ -42,33 +42,35 @@ class ClusterClock {
     const DriverConfig& config;
     const Clock& clock;
     PeerSender& peers;
-    const ReplicaState& applied;
+    const RaftState& raft;
+    const Applier& applier;
     std::function<bool(NodeId)> is_active;  // Whether Raft hears from the peer.
   };
   explicit ClusterClock(Setup setup) : setup_(std::move(setup)) {}
 
-  // `is_current`: an entry of the current term is applied.
-  void Tick(bool is_current);
+  void Tick();
   void ReceiveProbe(NodeId from, std::string_view bytes);
   void ReceiveReport(NodeId from, std::string_view bytes);
 
-  // Returns nullopt while the clocks of a majority are unknown. If the first ones disagree, it does
-  // so for another election timeout, in which the others can answer.
-  std::optional<ClusterTime> Read();
+  // Returns nullopt until an entry of the current term is applied, and while the clocks of a
+  // majority are unknown. If a further report could settle a doubt, it waits an election timeout.
+  std::optional<ClusterTime> Read() { return Read(/*is_synchronized=*/false); }
+  // Like Read, for a group that the leader proposes.
+  std::optional<ClusterTime> ReadForGroup();
+  // Whether the log lacks something that this member would need to tell its successor.
+  bool SupersedesLog() const;
 
-  // As of the last tick: what to add to the monotonic clock for ClusterTime::now, or for the wall
-  // clock if that is unknown.
+  // As of the last tick: what to add to Clock::SinceBoot for ClusterTime::now. While that is
+  // unknown, this is an estimate.
   std::chrono::microseconds offset() const { return offset_; }
   // The same for the latest time that it may be, which is far ahead if that is unknown.
-  std::chrono::microseconds offset_max() const {
-    return is_known_ ? offset_ + status_.uncertainty : Time::max() / 2;
-  }
+  std::chrono::microseconds offset_max() const { return is_known_ ? offset_ : Time::max() / 2; }
   const ClockStatus& status() const { return status_; }
 
  private:
   using Time = std::chrono::microseconds;
 
-  // Bounds for a wall clock, less the local monotonic clock.
+  // Bounds for a wall clock, less the local uptime.
   struct Offsets {
     Time low{0};
     Time high{0};
@@ -77,33 +79,31 @@ class ClusterClock {
     Offsets offsets;
     Time received_at{0};
   };
-  struct AgreedClock final : Clock {
-    std::chrono::nanoseconds Now() const override { return monotonic; }
-    UnixTime UnixNow() const override { return wall; }
 
-    Time monotonic{0};
-    UnixTime wall{0};
-  };
-  // While the time is ahead of the clocks: what it was at a reading of the monotonic clock.
-  struct Anchor {
-    Time time{0};
-    Time monotonic{0};
-  };
+  const ReplicaState& applied() const { return setup_.applier.state(); }
+  bool is_current() const { return applied().term == setup_.raft.hard.term; }
+  bool may_log_record() const { return setup_.applier.cluster_level() >= kClusterLevel; }
 
-  Time ReadMonotonic();
+  std::optional<ClusterTime> Read(bool is_synchronized);
+  Time ReadUptime();
   std::optional<Offsets> Agree(Time own) const;
-  // Returns the offset of the cluster's time if that is beyond `high`.
-  std::optional<Time> OffsetIfAhead(Time monotonic, Time high);
+  void FollowLog();
+  void AdvanceRecord(ClockReading reading, const Offsets& agreed);
 
   const Setup setup_;
+  // Members on one machine, or on clones of one, must not take each other's uptime for their own.
+  const std::uint64_t boot_ = setup_.clock.BootId() + (setup_.config.id.value << 32);
   std::uint64_t ticks_ = 0;
   std::uint64_t unknown_at_ = 0;  // The last tick without the readings of a majority.
-  Time last_monotonic_{0};
+  Time last_uptime_{0};
   std::map<NodeId, Reading> readings_;
-  AgreedClock agreed_;
-  std::optional<ConfirmedClock> confirmed_;
-  std::optional<Anchor> ahead_;
-  Time offset_ = setup_.clock.ExactUnixNow() - std::chrono::floor<Time>(setup_.clock.Now());
+
+  std::optional<TimeRecord> record_;       // Empty until the member has caught up with the log.
+  std::optional<TimeRecord> logged_;       // The last applied record that FollowLog has seen.
+  std::uint64_t awaits_report_until_ = 0;  // A tick. The author of `logged_` has not reported.
+  bool has_proposed_ = false;
+
+  Time offset_ = setup_.clock.ExactUnixNow() - std::chrono::floor<Time>(setup_.clock.SinceBoot());
   bool is_known_ = false;
   ClockStatus status_;
 };

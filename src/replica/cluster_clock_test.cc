@@ -4,6 +4,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "replica/elected_cluster_testing.h"
 #include "replica/state/store_view.h"
@@ -18,8 +19,9 @@ constexpr std::chrono::hours kYear{24 * 365};
 
 class ExpiringCluster : public ElectedCluster {
  public:
-  explicit ExpiringCluster(std::uint64_t count) : ElectedCluster(count) {
-    Execute(world, leader(), {.operations = EncodeClusterLevel(kClusterLevel)});
+  explicit ExpiringCluster(std::uint64_t count, std::uint64_t level = kClusterLevel)
+      : ElectedCluster(count) {
+    Execute(world, leader(), {.operations = EncodeClusterLevel(level)});
     Wait(2s);
   }
 
@@ -54,6 +56,37 @@ class ExpiringCluster : public ElectedCluster {
       world.StepUntil([&] { return has_key.has_value(); });
     }
     return has_key.value();
+  }
+  void SetAllClocks(std::chrono::milliseconds error) {
+    for (TestReplica* node : world.hosts()) {
+      node->scheduler().SetWallClockError(error);
+    }
+    Wait(3s);
+  }
+  // Stops all members for `downtime`, and starts them with these clocks.
+  void Restart(bool reboots, std::chrono::seconds downtime, std::chrono::milliseconds error = {},
+               bool is_synchronized = false) {
+    for (TestReplica* node : world.hosts()) {
+      reboots ? node->Reboot() : node->Stop();
+      node->PassTime(downtime);
+    }
+    for (TestReplica* node : world.hosts()) {
+      node->StartProcess();
+      node->scheduler().SetWallClockError(error);
+      node->scheduler().manual_clock().set_synchronized(is_synchronized);
+      node->OpenReplica().value();
+    }
+    ASSERT_TRUE(world.StepUntil([this] { return world.Leader() != nullptr; }));
+    Wait(4s);
+  }
+  void CompactAll() {
+    for (TestReplica* node : world.hosts()) {
+      node->machine().engine().Flush().value();
+      node->machine().engine().CompactRange({}).value();
+    }
+  }
+  std::chrono::milliseconds Unconfirmed() {
+    return leader().machine().state().time - leader().machine().state().time_floor;
   }
   void ExpectLifetimesToWork() {
     PutFor("short", 10s);
@@ -124,62 +157,102 @@ TEST(ClusterClock, AMemberDoesNotTrustItsOwnClockAfterAStart) {
   }
 }
 
-TEST(ClusterClock, NothingExpiresEarlyWhileTwoClocksDisagree) {
+TEST(ClusterClock, LifetimesAreExactWhileTwoClocksDisagree) {
   for (const auto error : {kYear, -kYear}) {
     ExpiringCluster cluster(2);
     cluster.PutFor("before", 1h);
     cluster.leader().scheduler().SetWallClockError(error);
-    cluster.PutFor("meanwhile", kYear + 5s);
-    cluster.PutFor("hour", 1h);
+    cluster.ExpectLifetimesToWork();
     EXPECT_TRUE(cluster.Has(cluster.leader(), "before"));
     EXPECT_GT(cluster.leader().replica().Status().clock.uncertainty, 1h);
-    cluster.leader().scheduler().SetWallClockError(0h);
-    cluster.ExpectLifetimesToWork();
-    EXPECT_TRUE(cluster.Has(cluster.leader(), "meanwhile"));
-    EXPECT_EQ(cluster.Has(cluster.leader(), "hour"), error < 0h) << "it must not last a year";
+    EXPECT_EQ(cluster.leader().replica().WallOffset(), 0s);
   }
 }
 
-TEST(ClusterClock, ASingleClockThatIsBrieflyAheadDestroysNothing) {
-  ExpiringCluster cluster(1);
-  cluster.PutFor("long", 1h);
-  TestReplica& node = cluster.leader();
-  node.scheduler().SetWallClockError(kYear);
-  cluster.Wait(1s);
-  EXPECT_FALSE(cluster.Has(node, "long"));
-  node.machine().engine().CompactRange({}).value();
-  node.scheduler().SetWallClockError(0h);
-  cluster.Wait(2s);
-  EXPECT_TRUE(cluster.Has(node, "long"));
+TEST(ClusterClock, AStepOfAllClocksChangesNoLifetime) {
+  for (const std::uint64_t members : {1U, 3U}) {
+    for (const auto error : {kYear, -kYear}) {
+      ExpiringCluster cluster(members);
+      cluster.PutFor("long", 3h);
+      cluster.SetAllClocks(error);
+      EXPECT_LT(std::chrono::abs(cluster.follower().replica().WallOffset() - error), 1s);
+      cluster.PutFor("meanwhile", 3h);
+      cluster.ExpectLifetimesToWork();
+      cluster.Restart(/*reboots=*/false, 1h, error);
+      cluster.PutFor("other", 1s);
+      cluster.CompactAll();
+      EXPECT_TRUE(cluster.Has(cluster.follower(), "long"));
+      cluster.SetAllClocks(0h);
+      EXPECT_EQ(cluster.follower().replica().WallOffset(), 0s);
+      EXPECT_TRUE(cluster.Has(cluster.follower(), "long"));
+      EXPECT_TRUE(cluster.Has(cluster.follower(), "meanwhile"));
+      cluster.ExpectLifetimesToWork();
+    }
+  }
+}
+
+TEST(ClusterClock, ARebootWithClocksThatAreAheadOnlyHidesKeys) {
+  for (const std::uint64_t members : {1U, 3U}) {
+    ExpiringCluster cluster(members);
+    cluster.PutFor("long", 30h);
+    cluster.Restart(/*reboots=*/true, 1s, kYear);
+    cluster.Restart(/*reboots=*/false, 1h, kYear);
+    EXPECT_FALSE(cluster.Has(cluster.leader(), "long"));
+    cluster.CompactAll();
+    cluster.SetAllClocks(0h);
+    EXPECT_TRUE(cluster.Has(cluster.follower(), "long"));
+    cluster.ExpectLifetimesToWork();
+  }
+}
+
+TEST(ClusterClock, ARebootWithClocksThatAreBehindShortensNoLifetime) {
+  ExpiringCluster cluster(3);
+  cluster.PutFor("before", 1h);
+  cluster.Restart(/*reboots=*/true, 1s, -kYear);
+  cluster.PutFor("meanwhile", 1h);
+  cluster.SetAllClocks(0h);
+  EXPECT_TRUE(cluster.Has(cluster.follower(), "before"));
+  EXPECT_TRUE(cluster.Has(cluster.follower(), "meanwhile"));
   cluster.ExpectLifetimesToWork();
 }
 
-TEST(ClusterClock, LifetimesWorkWhileASingleClockIsBehindTheFloor) {
-  ExpiringCluster cluster(1);
-  cluster.PutFor("long", 1h);
-  for (const auto error : {-kYear, 0h}) {
-    cluster.leader().scheduler().SetWallClockError(error);
-    cluster.ExpectLifetimesToWork();
-    EXPECT_TRUE(cluster.Has(cluster.leader(), "long"));
-    EXPECT_EQ(cluster.leader().replica().Status().clock.time_ahead > 1h, error != 0h);
+TEST(ClusterClock, ADayOfDowntimeIsConfirmedByTheUptimeOrByAWitness) {
+  for (const auto& [reboots, is_synchronized] :
+       {std::pair{false, false}, {true, true}, {true, false}}) {
+    ExpiringCluster cluster(3);
+    cluster.Restart(/*reboots=*/false, 1s, {}, is_synchronized);
+    cluster.PutFor("hour", 1h);
+    cluster.Restart(reboots, 24h, {}, is_synchronized);
+    EXPECT_FALSE(cluster.Has(cluster.follower(), "hour"));
+    EXPECT_EQ(cluster.Unconfirmed() > 23h, reboots && !is_synchronized) << reboots;
   }
 }
 
-TEST(ClusterClock, MarksAreRareWhileTheLeadersFloorLags) {
+TEST(ClusterClock, RollingRebootsOfAnIdleClusterLeaveNoGap) {
   ExpiringCluster cluster(3);
-  cluster.PutFor("key", 100s, std::string(2000, 'v'));
-  cluster.leader().machine().engine().Flush().value();
-  TestReplica& restarted = cluster.follower();
-  restarted.Stop();
-  cluster.Wait(80s);
-  restarted.Start();
-  cluster.Wait(2s);
-  cluster.leader().driver().TransferLeadership(restarted.id());
-  cluster.Wait(2s);
-  const LogIndex before = restarted.inspect().applied();
-  cluster.Wait(60s);
-  EXPECT_GT(restarted.inspect().applied(), before);
-  EXPECT_LE(restarted.inspect().applied().value, before.value + 3);
+  cluster.PutFor("long", 1h);
+  for (int round = 0; round < 4; ++round) {
+    TestReplica& node = cluster.leader();
+    node.Reboot();
+    ASSERT_TRUE(cluster.world.StepUntil([&] { return cluster.world.Leader() != nullptr; }));
+    node.Start();
+    cluster.Wait(5s);
+  }
+  cluster.ExpectLifetimesToWork();
+  EXPECT_EQ(cluster.Unconfirmed(), 0s);
+}
+
+TEST(ClusterClock, BelowTheNewestLevelAStepHidesKeysAndLogsNoRecord) {
+  ExpiringCluster cluster(1, kBaseLevel);
+  cluster.PutFor("long", 30h);
+  cluster.SetAllClocks(kYear);
+  cluster.Restart(/*reboots=*/false, 1h, kYear);
+  EXPECT_FALSE(cluster.Has(cluster.leader(), "long"));
+  cluster.CompactAll();
+  cluster.SetAllClocks(0h);
+  EXPECT_TRUE(cluster.Has(cluster.leader(), "long"));
+  cluster.ExpectLifetimesToWork();
+  EXPECT_FALSE(cluster.leader().machine().state().time_record);
 }
 
 TEST(ClusterClock, AnIdleMemberDropsItsExpiredTablesAndThenRests) {

@@ -125,7 +125,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   gate_.Tick();
   holds_.Tick();
   entry_clock_.Tick(engine()->LatestSequence());
-  cluster_clock_.Tick(replica_state().term == state_.hard.term);
+  cluster_clock_.Tick();
   level_gate_.Tick();
   leases_.Tick();
   reads_.Tick();
@@ -679,7 +679,7 @@ void Driver::ProposeGroup() {
   }
   // A cluster that has never had a transaction depends on no clock, and keeps its formats.
   const bool needs_time = has_database_commands_ || replica_state().time != UnixTime{0};
-  const std::optional<ClusterTime> time = needs_time ? cluster_clock_.Read() : std::nullopt;
+  const std::optional<ClusterTime> time = needs_time ? cluster_clock_.ReadForGroup() : std::nullopt;
   if (IsThrottled() || (needs_time && !time)) {
     return;
   }

@@ -303,7 +303,8 @@ class Driver final : private RaftHost {
   ClusterClock cluster_clock_{{.config = config_,
                                .clock = clock_,
                                .peers = links_,
-                               .applied = applier_.state(),
+                               .raft = state_,
+                               .applier = applier_,
                                .is_active = [this](NodeId peer) { return IsActive(peer); }}};
   // These outlive the queues, whose destructors reply to their requests.
   LevelGate level_gate_{{.context = context_,

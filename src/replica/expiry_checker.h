@@ -38,9 +38,9 @@ class ExpiryChecker {
       return;
     }
     if (std::vector<HoldQueue::WaitingKeys> claims = holds_.TakeKeysToCheck(); !claims.empty()) {
-      task_.Start([engine, now = clock_.Now(), offset = cluster_clock_.offset(),
+      task_.Start([engine, now = clock_.Now(), time = clock_.SinceBoot() + cluster_clock_.offset(),
                    claims = std::move(claims)] {
-        return FindExpiries(*engine, claims, now, std::chrono::floor<UnixTime>(now + offset));
+        return FindExpiries(*engine, claims, now, std::chrono::floor<UnixTime>(time));
       });
     }
   }

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "archive/archived_engine.h"
-#include "db/version/confirmed_clock.h"
 #include "replica/archived_cluster_testing.h"
 #include "replica/damage_testing.h"
 #include "replica/node/recovery.h"
@@ -226,9 +225,6 @@ TEST_F(Loan, NoBorrowedTableIsCollectedEvenIfTheLenderLosesItsStore) {
   lender.Start();
   AwaitSnapshot(lender);
   FinishCopying(lender);
-  for (TestReplica* host : world.hosts()) {  // Until then, a fetched store lets nothing expire.
-    host->PassTime(ConfirmedClock::kConfirmAfter);
-  }
   ExpireTables(lender);
   EXPECT_EQ(CountKept(lender, loan), loan.files.size());
 

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "replica/state/recent_changes.h"
 #include "replica/state/state_machine.h"
 #include "replica/types/origin.h"
 
@@ -72,6 +73,13 @@ StoreView PublishedStore::OpenView(UnixTime now, UnixTime latest) {
     recent_changes = copy.recent_changes;
   }
   return StoreView(std::move(store), now, latest, std::move(recent_changes));
+}
+
+UnixTime PublishedStore::wall_offset() {
+  Copy& copy = copies_.OfThisThread();
+  MutexLock lock(copy.mutex);
+  Refresh(copy);
+  return copy.recent_changes->wall_offset();
 }
 
 EtcdNow PublishedStore::etcd() {

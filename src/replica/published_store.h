@@ -25,6 +25,7 @@ class PublishedStore {
   std::shared_ptr<Engine> engine() FIRN_EXCLUDES(mutex_);
   // The times are those of StoreView's constructor.
   StoreView OpenView(UnixTime now = {}, UnixTime latest = {}) FIRN_EXCLUDES(mutex_);
+  UnixTime wall_offset() FIRN_EXCLUDES(mutex_);
   EtcdNow etcd() FIRN_EXCLUDES(mutex_);
   bool is_auth_enabled() const { return is_auth_enabled_; }
   std::uint64_t cluster_level() const { return cluster_level_; }

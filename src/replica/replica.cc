@@ -249,10 +249,11 @@ void Replica::CheckCatchUp() {
 
 std::chrono::milliseconds Replica::ClusterNow() const { return TimeAt(clock_offset_); }
 std::chrono::milliseconds Replica::ClusterNowMax() const { return TimeAt(clock_offset_max_); }
+std::chrono::milliseconds Replica::WallOffset() const { return store_->wall_offset(); }
 
 std::chrono::milliseconds Replica::TimeAt(std::chrono::microseconds offset) const {
-  const nanoseconds monotonic = setup_->node.environment.scheduler->clock().Now();
-  return std::chrono::floor<UnixTime>(std::chrono::floor<std::chrono::microseconds>(monotonic) +
+  const nanoseconds uptime = setup_->node.environment.scheduler->clock().SinceBoot();
+  return std::chrono::floor<UnixTime>(std::chrono::floor<std::chrono::microseconds>(uptime) +
                                       offset);
 }
 

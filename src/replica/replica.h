@@ -96,6 +96,8 @@ class Replica final : private DriverHost {
   std::chrono::milliseconds ClusterNow() const;
   // The latest that the cluster's time may be. Cheap.
   std::chrono::milliseconds ClusterNowMax() const;
+  // See ReplicaState::wall_offset. Cheap.
+  std::chrono::milliseconds WallOffset() const;
   // Calls `wake` as soon as the store has a write after `revision`, and otherwise like RetryLater.
   void AwaitWrite(std::uint64_t revision, const std::function<void()>& wake);
   // Calls `retry` as soon as a leader becomes known, and otherwise at the next tick or stop.

@@ -104,7 +104,11 @@ class TestReplica {
     scheduler_ = std::make_shared<SteppedScheduler>(random_.Next());
     scheduler_->KeepOutermost(kRaftLogLane);  // Both wait for flushes.
     scheduler_->KeepOutermost(kWholeStoreLane);
-    scheduler_->Advance(time_);
+    scheduler_->Advance(booted_at_);
+    for (std::uint64_t boot = 0; boot < reboots_; ++boot) {
+      scheduler_->manual_clock().Reboot();
+    }
+    scheduler_->Advance(time_ - booted_at_);
     blocked_ = {};
     slow_log_ = {};
     replica_setup_ = NewSetup();
@@ -137,7 +141,13 @@ class TestReplica {
   void Crash(CrashKind kind, Random& random) {
     durable_last();
     disk_.Crash(kind, random);
+    kind == CrashKind::kPowerLoss ? Reboot() : Stop();
+  }
+  // Ends the process. The next one has another boot ID, and an uptime that starts now.
+  void Reboot() {
     Stop();
+    booted_at_ = time_;
+    ++reboots_;
   }
   void Kill() { Crash(CrashKind::kKill, random_); }
   // Loses a random part of the unsynced data.
@@ -277,6 +287,8 @@ class TestReplica {
   SimulatedDisk disk_;
   std::uint64_t disks_ = 0;
   std::chrono::nanoseconds time_{0};
+  std::chrono::nanoseconds booted_at_{0};
+  std::uint64_t reboots_ = 0;
   std::chrono::nanoseconds true_time_{0};  // Since the drift began.
   std::chrono::nanoseconds blocked_{0};    // The part of the scheduler's waits that has passed.
   Identity identity_;

@@ -41,7 +41,7 @@ void TimeMarker::Finish(CommandStatus status) {
 }
 
 void TimeMarker::Maintain(EngineForReplica& engine, const ReplicaState& flushed) {
-  constexpr std::chrono::seconds kTurnBackDelay{1};
+  constexpr std::chrono::seconds kCorrectionDelay{1};
   const ReplicaState& applied = setup_.applied;
   const std::optional<ClusterTime> time =
       applied.time == UnixTime{0} ? std::nullopt : setup_.clock.Read();
@@ -56,11 +56,12 @@ void TimeMarker::Maintain(EngineForReplica& engine, const ReplicaState& flushed)
     may_flush_at_ = now + setup_.context.config.mark_interval;
     static_cast<void>(engine.FlushSoon());  // The engine reports why it cannot flush.
   } else if (frees_space && now >= may_raise_floor_at_) {
-    // The mark gets the leader's floor, which lags for ten minutes after its start.
+    // The mark gets the leader's floor, which may lag behind this member's.
     may_raise_floor_at_ = now + setup_.context.config.mark_interval;
     Advance([](CommandStatus) {});
-  } else if (time->TurnsBack(applied.time) && now >= may_turn_back_at_) {
-    may_turn_back_at_ = now + kTurnBackDelay;
+  } else if ((time->TurnsBack(applied.time) || setup_.clock.SupersedesLog()) &&
+             now >= may_correct_at_) {
+    may_correct_at_ = now + kCorrectionDelay;
     Advance([](CommandStatus) {});
   }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Advances the applied time when no client writes, with time marks: for reads that have met a key
-// whose expiry is due, for compactions that could drop expired rows, and after the clocks were set
-// back. A cluster without expiring rows writes none. Runs on the driver's thread.
+// whose expiry is due, for compactions that could drop expired rows, and when the leader or the
+// clocks have changed. A cluster that has no time writes none. Runs on the driver's thread.
 #pragma once
 
 #include <chrono>
@@ -48,7 +48,7 @@ class TimeMarker {
   std::vector<ReadCallback> served_;  // By the mark in flight.
   std::vector<ReadCallback> waiting_;
   std::chrono::nanoseconds may_raise_floor_at_{0};
-  std::chrono::nanoseconds may_turn_back_at_{0};
+  std::chrono::nanoseconds may_correct_at_{0};
   std::chrono::nanoseconds may_flush_at_{0};
 };
 

@@ -65,6 +65,9 @@ class KeylessFolder final : public ObjectStore {
   }
   Result<void> Delete(std::string_view name) override { return folder_->Delete(name); }
   std::string Url() const override { return folder_->Url(); }
+  std::optional<std::chrono::milliseconds> ServerTime() const override {
+    return folder_->ServerTime();
+  }
 
  private:
   Result<std::string> FindEncrypted() {

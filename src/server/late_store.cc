@@ -37,6 +37,10 @@ class LateStore final : public ObjectStore {
     return store->Delete(name);
   }
   std::string Url() const override { return url_; }
+  std::optional<std::chrono::milliseconds> ServerTime() const override {
+    const MutexLock lock(mutex_);
+    return store_ != nullptr ? store_->ServerTime() : std::nullopt;
+  }
 
  private:
   Result<ObjectStore*> Open() FIRN_EXCLUDES(mutex_) {
@@ -49,7 +53,7 @@ class LateStore final : public ObjectStore {
 
   const std::string url_;
   const StoreFactory open_;
-  Mutex mutex_;
+  mutable Mutex mutex_;
   std::shared_ptr<ObjectStore> store_ FIRN_GUARDED_BY(mutex_);
 };
 

@@ -367,15 +367,7 @@ def test_clocks_go_wrong(site):
     second.machine.shift_clock(HOUR)
     third.kill()
     site.prometheus.nodes.remove(third)
-    site.shows(first, "clocks_disagree", "may expire", "FirnClocksDisagree", "FirnMemberUnreachable")
-
-
-def test_a_clock_is_set_back(site):
-    node = site.single()
-    node.firn("put", "k", "v", "--ttl", "1h")
-    node.machine.shift_clock(-DAY)
-    site.shows(node, "time_ahead", "expire early", "FirnTimeAhead",
-               meanwhile=lambda: node.firn("put", "k", "v", "--ttl", "1h"))
+    site.shows(first, "clocks_disagree", "expiry times", "FirnClocksDisagree", "FirnMemberUnreachable")
 
 
 def test_certificates_are_broken_and_expire(site):

@@ -141,6 +141,9 @@ class EncryptedStore final : public ObjectStore {
   }
 
   std::string Url() const override { return std::string(kEncryptedUrlPrefix) + store_->Url(); }
+  std::optional<std::chrono::milliseconds> ServerTime() const override {
+    return store_->ServerTime();
+  }
 
  private:
   Error At(std::string_view name, const Error& cause) const {

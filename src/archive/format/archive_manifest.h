@@ -46,7 +46,7 @@ std::string_view Describe(RunCause cause);
 
 struct ArchiveBase {
   StatePoint point;  // When the tree was current, and the last write in its tables.
-  // The retention counts from this time. Unlike point.time, it ignores a clock that is set back.
+  // The retention counts from this time. Unlike point.time, it is elapsed time.
   UnixTime written_at{0};
   // The first manifest with this base. A new writer's first manifest repeats the base.
   std::uint64_t manifest = 0;

@@ -23,6 +23,7 @@ class ArchiveStore {
   explicit ArchiveStore(std::shared_ptr<ObjectStore> store);
 
   const std::string& url() const { return url_; }
+  std::optional<std::chrono::milliseconds> ServerTime() const { return store_->ServerTime(); }
   // Adds the object's name to an error from decoding it.
   Error At(std::string_view name, const Error& error) const;
 
@@ -43,6 +44,7 @@ class ArchiveStore {
   Result<bool> PutOnce(std::string_view name, const ObjectContent& content);
   // Like PutOnce, but makes one request, and so may return false for its own object.
   Result<bool> PutIfAbsent(std::string_view name, const ObjectContent& content);
+  Result<void> Replace(std::string_view name, std::string_view bytes);
   // Aborts running and future calls of PutOnce, as soon as the store reads their content.
   void CancelPuts() { is_cancelled_ = true; }
   // Fails all puts. Call it before the store is shared.

@@ -181,6 +181,10 @@ std::optional<BucketClient::Failure> BucketClient::Attempt(const BucketRequest& 
   if (!response) {
     return failure_of(response.error());
   }
+  if (response->date) {
+    server_time_at_boot_ = std::chrono::floor<std::chrono::milliseconds>(
+        *response->date - scheduler_->clock().SinceBoot());
+  }
   const long status = response->status;
   const bool is_success =
       (status >= 200 && status < 300) || (request.returns_object && status == 416);
@@ -190,6 +194,13 @@ std::optional<BucketClient::Failure> BucketClient::Attempt(const BucketRequest& 
     return std::nullopt;
   }
   return Interpret(*response, request, http.region, *credentials);
+}
+
+std::optional<std::chrono::milliseconds> BucketClient::ServerTime() const {
+  const std::chrono::milliseconds at_boot = server_time_at_boot_;
+  const auto uptime =
+      std::chrono::floor<std::chrono::milliseconds>(scheduler_->clock().SinceBoot());
+  return at_boot.count() != 0 ? std::optional(at_boot + uptime) : std::nullopt;
 }
 
 Result<void> BucketClient::Send(const BucketRequest& request) {

@@ -4,6 +4,8 @@
 // Thread-safe.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -43,6 +45,9 @@ class BucketClient {
   // Returns the codes of firn/object_store.h.
   Result<void> Send(const BucketRequest& request);
 
+  // See ObjectStore.
+  std::optional<std::chrono::milliseconds> ServerTime() const;
+
   const Settings& settings() const { return settings_; }
 
  private:
@@ -61,6 +66,8 @@ class BucketClient {
   const std::shared_ptr<Scheduler> scheduler_;
   HttpClient http_;
   CredentialCache credentials_;
+  // The last answer's Date header, less the uptime at that moment. 0 if there was none.
+  std::atomic<std::chrono::milliseconds> server_time_at_boot_{};
   Mutex mutex_;
   std::string region_ FIRN_GUARDED_BY(mutex_);
 };

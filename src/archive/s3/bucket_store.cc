@@ -131,6 +131,9 @@ class BucketStore final : public ObjectStore {
   }
 
   std::string Url() const override { return url_.Describe(); }
+  std::optional<std::chrono::milliseconds> ServerTime() const override {
+    return client_->ServerTime();
+  }
 
  private:
   // A child would share its parent's connections.

@@ -77,6 +77,10 @@ class Transfer {
       return ErrorOf(code);
     }
     curl_easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &response_.status);
+    const std::string date(ValueOf(response_.headers, "date"));
+    if (const std::time_t seconds = curl_getdate(date.c_str(), nullptr); seconds > 0) {
+      response_.date = std::chrono::seconds(seconds);
+    }
     return std::move(response_);
   }
 

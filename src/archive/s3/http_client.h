@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,7 +53,8 @@ struct HttpRequest {
 
 struct HttpResponse {
   long status = 0;
-  StringMap headers{};  // The keys are the names, in lower case.
+  StringMap headers{};                         // The keys are the names, in lower case.
+  std::optional<std::chrono::seconds> date{};  // The Date header, since 1970.
   std::string body{};
 };
 

@@ -20,6 +20,7 @@ firn_part(archive_writer
     piece_content.cc
     proof_ledger.cc
     read_back.cc
+    retention_clock.cc
     saved_pieces.cc
     seal_plan.cc
     shortfall.cc

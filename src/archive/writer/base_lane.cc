@@ -17,6 +17,8 @@ BaseLane::BaseLane(WriterState& state, Triggers triggers)
 void BaseLane::Start(Claimed claimed) {
   ledger_.emplace(state_.record, state_.setup.store->url(), claimed.manifest.database_id);
   InferLedger(claimed.manifest);
+  clock_.emplace(state_.scheduler().clock(), *state_.setup.store, state_.engine.time,
+                 claimed.manifest);
   proof_.emplace(ArchiveProof::Dependencies{.setup = state_.setup.archive,
                                             .store = *state_.setup.store,
                                             .record = state_.record,
@@ -38,7 +40,7 @@ void BaseLane::Start(Claimed claimed) {
                                             .log = state_.log,
                                             .record = state_.record,
                                             .change_retention = state_.setup.change_retention,
-                                            .confirmed_now = state_.engine.confirmed_now,
+                                            .clock = *clock_,
                                             .proceed = [this] { return state_.Proceed(); }},
                  std::move(claimed));
   ResumeCollections();
@@ -248,7 +250,7 @@ void BaseLane::RunCollection() {
   const Result<bool> is_done =
       collector_.Run({.committed = bases_->manifest(),
                       .horizon_max = bases_->own_manifest(),
-                      .confirmed_now = state_.engine.confirmed_now(),
+                      .clock = *clock_,
                       .in_use = bases_->ObjectsInUse(),
                       .proceed = [this] { return state_.Proceed(); },
                       // The engine reports why it cannot flush.

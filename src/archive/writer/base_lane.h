@@ -49,7 +49,8 @@ class BaseLane {
   WriterState& state_;
   const Triggers triggers_;
   const std::optional<CommonState> opened_state_;  // The claim removes this from the record.
-  std::optional<LedgerFile> ledger_;               // Start creates these three.
+  std::optional<LedgerFile> ledger_;               // Start creates these four.
+  std::optional<RetentionClock> clock_;
   std::optional<BaseUploader> bases_;
   std::optional<ArchiveProof> proof_;
   GarbageCollector collector_;

@@ -22,7 +22,8 @@ void BaseSchedule::ContinueRun(SequenceNumber start, const ArchiveBase& base) {
   first_piece_ = base.first_piece;
   unbased_since_.reset();
   // Nothing after the newest base expires, so short-lived processes must write one too.
-  if (setup_.scheduler->clock().UnixNow() - base.written_at >= setup_.pace.collection_interval) {
+  const UnixTime now = time_ ? time_->Now() : setup_.scheduler->clock().UnixNow();
+  if (std::chrono::abs(now - base.written_at) >= setup_.pace.collection_interval) {
     RequestBase();
   }
 }

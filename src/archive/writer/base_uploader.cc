@@ -293,11 +293,11 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
   if (uses_.change_retention.count() > 0) {
     edit.change_retention = uses_.change_retention;
   }
-  ArchiveBase base{
-      .point = {.sequence = captured.tree.last_sequence, .applied = version.applied()},
-      .written_at = std::max(uses_.setup.scheduler->clock().UnixNow(), uses_.confirmed_now()),
-      .tree = Encode(edit),
-      .files = {}};
+  FIRN_TRY_ASSIGN(const UnixTime written_at, uses_.clock.Now());
+  ArchiveBase base{.point = {.sequence = captured.tree.last_sequence, .applied = version.applied()},
+                   .written_at = written_at,
+                   .tree = Encode(edit),
+                   .files = {}};
   base.point.set_stamp(captured.mark.stamp);
   for (const VersionEdit::Added& added : edit.added) {
     const auto file = uploaded_.find(Describe(added.table.name));

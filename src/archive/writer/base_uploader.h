@@ -19,6 +19,7 @@
 #include "archive/writer/base_planner.h"
 #include "archive/writer/claim.h"
 #include "archive/writer/log_uploader.h"
+#include "archive/writer/retention_clock.h"
 #include "db/tree/engine_observer.h"
 
 namespace firn {
@@ -46,7 +47,7 @@ class BaseUploader {
     LogUploader& log;
     RecordFile& record;
     std::chrono::seconds change_retention;
-    std::function<UnixTime()> confirmed_now;
+    RetentionClock& clock;
     std::function<Result<void>()> proceed;  // An error ends a long step.
   };
   BaseUploader(Dependencies uses, Claimed claimed);

@@ -57,20 +57,16 @@ Result<void> AddLentObjects(ArchiveStore& store, std::vector<std::string>& in_us
 }  // namespace
 
 GarbageCollector::GarbageCollector(const ArchiveSetup& setup, ArchiveStore& store)
-    : setup_(setup),
-      store_(store),
-      clock_(setup.scheduler->clock()),
-      offset_seen_at_(clock_.Now()),
-      lowest_offset_(clock_.UnixNow() - offset_seen_at_) {}
+    : setup_(setup), store_(store), clock_(setup.scheduler->clock()) {}
 
 bool GarbageCollector::IsDue(const ArchiveManifest& committed) const {
   return committed.horizon >= wanted_horizon_ && clock_.Now() >= due_at();
 }
 
 Result<bool> GarbageCollector::Run(Collection collection) {
-  constexpr std::chrono::days kNeverExpires{3650};
+  constexpr std::chrono::days kEndlessRetention{3650};
   if (!has_horizon_) {
-    if (collection.committed.retention < kNeverExpires) {
+    if (collection.committed.retention < kEndlessRetention) {
       FIRN_TRY(store_.Delete(PieceObject(0)));  // Finds a policy against deletes before it matters.
     }
     FIRN_TRY(FlushOldWrites(collection));
@@ -106,17 +102,6 @@ Result<void> GarbageCollector::FlushOldWrites(const Collection& collection) {
   return {};
 }
 
-// Follows a forward step of the wall clock only once all earlier history has expired anyway.
-UnixTime GarbageCollector::SteadyNow(std::chrono::milliseconds kept_for) {
-  const std::chrono::nanoseconds now = clock_.Now();
-  const std::chrono::nanoseconds offset = clock_.UnixNow() - now;
-  if (offset <= lowest_offset_ + std::chrono::seconds(1) || now - offset_seen_at_ > kept_for) {
-    lowest_offset_ = offset;
-    offset_seen_at_ = now;
-  }
-  return std::chrono::floor<UnixTime>(now + lowest_offset_);
-}
-
 // Returns the last manifest whose base was written before the retention began. The oldest moment of
 // the retention is restored from that base.
 Result<std::uint64_t> GarbageCollector::FindHorizon(const Collection& collection) {
@@ -124,31 +109,13 @@ Result<std::uint64_t> GarbageCollector::FindHorizon(const Collection& collection
   if (setup_.retention_choice == RetentionChoice::kNone && newest.retention.count() == 0) {
     return newest.horizon;
   }
-  const UnixTime kept_for = newest.retention + setup_.pace.collection_interval;
-  const UnixTime now = std::min(collection.confirmed_now, SteadyNow(kept_for));
+  FIRN_TRY_ASSIGN(const UnixTime now, collection.clock.ConfirmedNow());
+  const UnixTime cutoff = now - newest.retention - setup_.pace.collection_interval;
   const std::uint64_t first = std::max(newest.horizon, newest.runs.front().first_manifest);
-  const auto last_written_by = [&](UnixTime cutoff) {
-    return LastManifestWhere(
-        store_, {.number = first}, collection.horizon_max,
-        [cutoff](const ArchiveBase& base) { return base.written_at <= cutoff; });
-  };
-  FIRN_TRY_ASSIGN(ArchiveManifest found, last_written_by(now - kept_for));
-  if (found.number == first) {
-    return newest.horizon;
-  }
-  UnixTime resumed_at = now;
-  if (found.number < collection.horizon_max) {
-    const auto next = OldestIntactManifest(store_, found.number + 1, collection.horizon_max);
-    if (!HasDamage(next)) {
-      FIRN_TRY(next);
-      resumed_at = std::min(now, next->base->written_at);
-    }
-  }
-  // A pause that would expire everything does not count: the clock may be wrong since a restart.
-  if (const UnixTime pause = resumed_at - found.base->written_at;
-      pause > std::max<UnixTime>(kept_for, std::chrono::days(1))) {
-    FIRN_TRY_ASSIGN(found, last_written_by(now - pause - kept_for));
-  }
+  FIRN_TRY_ASSIGN(
+      const ArchiveManifest found,
+      LastManifestWhere(store_, {.number = first}, collection.horizon_max,
+                        [cutoff](const ArchiveBase& base) { return base.written_at <= cutoff; }));
   return found.number == first ? newest.horizon : found.number;
 }
 

@@ -14,6 +14,7 @@
 
 #include "archive/format/archive_manifest.h"
 #include "archive/setup/archive_setup.h"
+#include "archive/writer/retention_clock.h"
 #include "base/clock.h"
 
 namespace firn {
@@ -21,7 +22,7 @@ namespace firn {
 struct Collection {
   const ArchiveManifest& committed;
   std::uint64_t horizon_max = 0;
-  UnixTime confirmed_now{0};
+  RetentionClock& clock;
   std::vector<std::string> in_use{};        // Objects that old iterators or the next base may need.
   std::function<Result<void>()> proceed{};  // An error ends the collection.
   std::function<void()> flush_soon{};
@@ -44,7 +45,6 @@ class GarbageCollector {
   void set_collected_at(std::chrono::nanoseconds time) { collected_at_ = time; }
 
  private:
-  UnixTime SteadyNow(std::chrono::milliseconds kept_for);
   Result<std::uint64_t> FindHorizon(const Collection& collection);
   Result<void> FlushOldWrites(const Collection& collection);
   Result<void> DeleteExpired(Collection collection);
@@ -55,8 +55,6 @@ class GarbageCollector {
   std::uint64_t wanted_horizon_ = 0;
   bool has_horizon_ = false;  // Whether the collection in progress has chosen its horizon.
   std::optional<std::chrono::nanoseconds> collected_at_;
-  std::chrono::nanoseconds offset_seen_at_;
-  std::chrono::nanoseconds lowest_offset_;  // The wall clock minus the monotonic one.
 };
 
 }  // namespace firn

@@ -305,8 +305,7 @@ Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   if (request.api != "etcd") {
     FIRN_TRY_ASSIGN(now, NewFirnStore(*context.client, context.options)->Now());
   }
-  const StoreView view(store, now);
-  view.CatchUpWithClock();
+  FIRN_TRY_ASSIGN(const StoreView view, StoreView::AtWallTime(store, now));
   if (request.api != "etcd") {
     FIRN_TRY_ASSIGN(request.options.keyspace, FindPastKeyspace(context, request, view));
   }

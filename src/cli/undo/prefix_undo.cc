@@ -91,7 +91,7 @@ Result<std::string> PrefixUndo::ReadFirnBatch(const StoreView& past, const std::
   for (std::size_t bytes = 0; rows.valid() && bytes < kUndoBatchBytes; rows.Next()) {
     UndoKey key{.key = std::string(rows.key()), .value = std::string(rows.value())};
     if (const std::optional<UnixTime> expires = rows.expires()) {
-      key.expires = TimePointOf(*expires);
+      key.expires = TimePointOf(WallTimeOf(*expires, past.wall_offset()));
     }
     bytes += key.key.size() + key.value.size() + sizeof(UndoKey);
     batch_.push_back(std::move(key));

@@ -50,7 +50,6 @@ class EngineObserver {
     FlushedTree tree;
     SequenceNumber last_sequence;
     std::function<Result<void>()> flush_soon;
-    std::function<UnixTime()> confirmed_now;
     std::shared_ptr<ElapsedTime> time;  // By which keys expire. Null for a replica.
     std::function<void(const Event& event)> report;
     std::function<Result<void>()> sync_log;  // Does nothing without a WAL.

@@ -34,6 +34,9 @@ class FolderStore final : public ObjectStore {
   }
   Result<void> Delete(std::string_view name) override { return store_->Delete(PathOf(name)); }
   std::string Url() const override { return store_->Url() + "/" + name_; }
+  std::optional<std::chrono::milliseconds> ServerTime() const override {
+    return store_->ServerTime();
+  }
 
  private:
   std::string PathOf(std::string_view name) const { return name_ + "/" + std::string(name); }

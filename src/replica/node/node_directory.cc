@@ -305,7 +305,7 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     state.largest_node = std::max(state.largest_node, identity.node);
     state.min_log_segment = ReplicaState().min_log_segment;
     Engine& engine = machine->engine();
-    FIRN_TRY(machine->StartNewHistory(state, clock.UnixNow()));
+    FIRN_TRY(machine->StartNewHistory(state));
     FIRN_TRY(engine.Flush());
     FIRN_TRY(engine.Close());
   }

@@ -63,7 +63,7 @@ ChangeWriter::ChangeWriter(DatabaseRow& database, GroupBatch& batch, const Keysp
       batch_(batch),
       keyspaces_(keyspaces),
       row_{.previous = database.last_change,
-           .time = batch.time,
+           .time = batch.wall_time(),
            .drops_keyspace = drops_keyspace,
            .commit = {.value_bytes_max = 0}} {}
 

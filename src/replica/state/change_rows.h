@@ -47,7 +47,10 @@ class ChangeWriter {
                bool drops_keyspace = false);
 
   // The mutation's expiry is resolved.
-  void Add(const Mutation& mutation, std::uint64_t revision) {
+  void Add(Mutation mutation, std::uint64_t revision) {
+    if (mutation.expiry == Mutation::Expiry::kAt) {
+      mutation.time = WallTimeOf(mutation.time, batch_.wall_offset);
+    }
     if (database_.keeps_changes()) {
       AddToRow(mutation, revision);
     } else {

@@ -74,7 +74,9 @@ bool ResolveExpiry(Mutation& mutation, const Lifetimes& lifetimes, const GroupBa
     mutation.time = keyspace == kDefaultKeyspace ? UnixTime{0} : lifetimes.at(keyspace);
     mutation.expiry = mutation.time.count() > 0 ? kAfter : kNever;
   }
-  if (mutation.expiry == kAfter) {
+  if (mutation.expiry == kAt) {
+    mutation.time = ClusterTimeOf(mutation.time, batch.wall_offset);
+  } else if (mutation.expiry == kAfter) {
     if (batch.uncertainty > std::max<UnixTime>(mutation.time, std::chrono::minutes(1))) {
       return false;
     }

@@ -348,22 +348,18 @@ TEST_F(DatabaseWriterTest, AKeyThatReturnsWithTheTimeHidesNoDelete) {
   EXPECT_EQ(Commit(read), kConditionFailed);
 }
 
-TEST_F(DatabaseWriterTest, ARestoreResetsTheTimeAndRevivesNothing) {
-  const UnixTime start = time_.now;
-  Mutate({Expiring({kPut, Key("counter"), "1"}, 1h), Expiring({kPut, Key("long"), "1"}, 9h)});
-  replica_.engine().Flush().value();
-  Mutate({{kAdd, Key("counter"), "1"}});
-  PassTime(2h);
-  replica_.engine().CompactRange({}).value();
-  for (int i = 0; i < 200; ++i) {
-    Mutate({Expiring({kPut, Key(std::to_string(i) + std::string(1000, 'k')), "1"}, 1h)});
-  }
-  PassTime(2h);
-  ReplicaState restored = replica_.machine().state();
-  restored.index.value += 1000;
-  replica_.machine().StartNewHistory(restored, start).value();
-  EXPECT_EQ(View().time(), start);
-  EXPECT_EQ(Content(View()), "long=1 ");
+TEST_F(DatabaseWriterTest, ClientsGiveAndGetTheWallClocksTimes) {
+  time_.record = {.confirmed = time_.now, .offset = 5h};
+  const UnixTime wall = time_.now + 5h;
+  Mutate({{.span = Key("a"), .value = "1", .expiry = Mutation::Expiry::kAt, .time = wall + 1h},
+          {.span = Key("b"), .value = "1", .expiry = Mutation::Expiry::kAt, .time = UnixTime{1}}});
+  EXPECT_EQ(Content(View()), "a=1 ");
+  EXPECT_EQ(WallTimeOf(View().Get(0, "a")->trace.expires, View().wall_offset()), wall + 1h);
+  EXPECT_EQ(Commit({.read_time = wall}), kApplied);
+  EXPECT_EQ(Commit({.read_time = wall + 1s}), kConditionFailed);
+  EXPECT_EQ(DecodeReplicaState(Encode(replica_.machine().state()))->time_record, time_.record);
+  PassTime(1h);
+  EXPECT_EQ(Content(View()), "");
 }
 
 TEST_F(DatabaseWriterTest, KeyspacesAreOutOfReachOfTheDefaultOne) {
@@ -507,7 +503,7 @@ TEST_F(DatabaseWriterTest, AFollowerLearnsOfEveryGap) {
   EXPECT_EQ(Follow({.after = current}), "c.");
   ReplicaState restored = replica_.machine().state();
   restored.index.value += 1000;
-  replica_.machine().StartNewHistory(restored, time_.now).value();
+  replica_.machine().StartNewHistory(restored).value();
   Follow({.after = current + (100 << kOrdinalBits)}, Loss::kMissed);
   Follow({.after = View().revision()});
 }
@@ -633,7 +629,7 @@ TEST_F(RecentChangesTest, OnlyACurrentFollowerOutlastsARestart) {
   const std::uint64_t current = Put("b");
   ReplicaState restored = replica_.machine().state();
   restored.index.value += 1000;
-  replica_.machine().StartNewHistory(restored, time_.now).value();
+  replica_.machine().StartNewHistory(restored).value();
   replica_.engine().Flush().value();
   Random random(1);
   replica_.Crash({}, random);

@@ -16,6 +16,7 @@
 #include "replica/state/change_blocks.h"
 #include "replica/state/group_reader.h"
 #include "replica/state/group_writes.h"
+#include "replica/state/wall_time.h"
 #include "replica/types/span.h"
 
 namespace firn {
@@ -23,6 +24,7 @@ namespace firn {
 struct GroupBatch {
   std::uint64_t NextRevision() const { return first_revision + count; }
   std::uint64_t LastRevision() const { return first_revision + count - 1; }
+  UnixTime wall_time() const { return WallTimeOf(time, wall_offset); }
   Outcome OutcomeOf(Outcome::Code code) const { return {.code = code, .revision = LastRevision()}; }
 
   // Appends an operation that later commands may read.
@@ -39,6 +41,7 @@ struct GroupBatch {
   std::string operations;
   UnixTime time{0};
   std::chrono::milliseconds uncertainty{0};  // See ClusterTime.
+  UnixTime wall_offset{0};                   // See ReplicaState.
   std::optional<GroupReader> stored;
   ChangeBlockWriter recent_changes;
   // The rows that StateMachine caches, if the last command wrote them.

@@ -112,7 +112,7 @@ Result<void> LoadCheckedRows(std::vector<ReadCheck> checks, const Engine& engine
 
 Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, bool has_keyspaces) {
   // A row that had expired for the read would be live again, and could stand in for a deleted one.
-  if (commit.read_time > batch.time) {
+  if (commit.read_time > batch.wall_time()) {
     return false;
   }
   if (commit.checks.empty()) {

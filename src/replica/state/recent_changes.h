@@ -6,6 +6,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -27,6 +28,10 @@ class RecentChanges {
   void AddGroup(std::uint64_t first_revision, std::uint64_t count, ChangeBlockWriter& changes)
       FIRN_EXCLUDES(mutex_);
 
+  // The ReplicaState::wall_offset of the newest changes. Like them, it is never behind a view.
+  UnixTime wall_offset() const { return wall_offset_; }
+  void set_wall_offset(UnixTime offset) { wall_offset_ = offset; }
+
   struct Found {
     bool is_lost = false;
     std::vector<ChangeBlock> blocks{};
@@ -44,6 +49,7 @@ class RecentChanges {
   // have, so a follower at such a revision is lost.
   const std::uint64_t opened_at_;
   const std::uint64_t start_;
+  std::atomic<UnixTime> wall_offset_{};
 
   mutable Mutex mutex_;
   std::deque<ChangeBlock> blocks_ FIRN_GUARDED_BY(mutex_);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The layout is in docs/internals/format/replica-state.md. Adding or removing a field needs a new
-// version. Only the newest is written, and all are read.
+// version. All are read. Version 7 is written until there is a record of the time, and then 8.
 
 #include "replica/state/replica_state.h"
 
@@ -21,6 +21,7 @@ constexpr std::uint8_t kStateVersionJoint = 4;
 constexpr std::uint8_t kStateVersionWithUrls = 5;
 constexpr std::uint8_t kStateVersionWithStamp = 6;
 constexpr std::uint8_t kStateVersionWithTime = 7;
+constexpr std::uint8_t kStateVersionWithTimeRecord = 8;
 
 void PutIds(std::string& out, const std::vector<NodeId>& ids) {
   PutVarint(out, ids.size());
@@ -43,7 +44,8 @@ std::string Encode(const ReplicaState& state) {
   constexpr std::size_t kTypicalPartBytes = 112;  // For a member, and for the other fields.
   std::string out;
   out.reserve((state.members.size() + 1) * kTypicalPartBytes);
-  out.push_back(static_cast<char>(kStateVersionWithTime));
+  out.push_back(
+      static_cast<char>(state.time_record ? kStateVersionWithTimeRecord : kStateVersionWithTime));
   PutVarint(out, state.index.value);
   PutVarint(out, state.term.value);
   PutIds(out, state.membership.voters);
@@ -71,16 +73,19 @@ std::string Encode(const ReplicaState& state) {
   PutVarint(out, static_cast<std::uint64_t>(state.stamp.time.count()));
   PutVarint(out, static_cast<std::uint64_t>(state.time.count()));
   PutVarint(out, static_cast<std::uint64_t>(state.time_floor.count()));
+  if (state.time_record) {
+    PutString(out, Encode(*state.time_record));
+  }
   return out;
 }
 
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   Decoder in(bytes);
   const auto version = in.Little<std::uint8_t>();
-  if (in.ok() && (version < kStateVersion || version > kStateVersionWithTime)) {
+  if (in.ok() && (version < kStateVersion || version > kStateVersionWithTimeRecord)) {
     return Error{ErrorCode::kUnsupported, "replica state: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kStateVersionWithTime)};
+                                              std::to_string(kStateVersionWithTimeRecord)};
   }
   ReplicaState state;
   state.index = {in.Varint()};
@@ -120,6 +125,12 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   if (version >= kStateVersionWithTime) {
     state.time = UnixTime(in.Varint());
     state.time_floor = UnixTime(in.Varint());
+  }
+  if (version >= kStateVersionWithTimeRecord) {
+    state.time_record = DecodeTimeRecord(in.String());
+    if (!state.time_record) {
+      return Error{ErrorCode::kCorruption, "replica state: invalid record of the time"};
+    }
   }
   if (!in.ok() || !in.done()) {
     return Error{ErrorCode::kCorruption, "replica state: truncated or has trailing bytes"};

@@ -6,9 +6,11 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/elapsed_time.h"
 #include "base/stamp.h"
 #include "base/strong_id.h"
 #include "etcd/store.h"
@@ -39,6 +41,10 @@ struct ReplicaState {
   // ClusterTime.
   UnixTime time{0};
   UnixTime time_floor{0};
+  std::optional<TimeRecord> time_record{};  // The last one that a group has carried.
+
+  // Add it to a stored time to get the wall clock's, which clients give and get.
+  UnixTime wall_offset() const { return time_record ? time_record->offset : UnixTime{0}; }
 
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };

@@ -11,7 +11,6 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/stamp.h"
-#include "db/read/database_iterator.h"
 #include "etcd/command.h"
 #include "raft/message.h"
 #include "replica/state/database_writer.h"
@@ -59,7 +58,9 @@ StateMachine::StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions
       sessions_(std::move(sessions)),
       state_(std::move(state)),
       recent_changes_(std::make_shared<RecentChanges>(engine_->LatestSequence().value,
-                                                      FirstRevisionAfter(state_))) {}
+                                                      FirstRevisionAfter(state_))) {
+  recent_changes_->set_wall_offset(state_.wall_offset());
+}
 
 StateMachine::~StateMachine() = default;
 
@@ -149,7 +150,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const R
       group.stamp = state_.stamp;
     }
     SetTime(header, group);
-    group.recent_changes.BeginGroup(group.time, entry.data.size());
+    group.recent_changes.BeginGroup(group.wall_time(), entry.data.size());
     applied.outcomes.resize(commands.size());
     for (std::size_t i = 0; i < commands.size(); ++i) {
       FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
@@ -196,48 +197,24 @@ void StateMachine::SetTime(const GroupHeader& header, Group& group) {
     state_.time_floor = std::max(state_.time_floor, time->floor);
     state_.time = time->TurnsBack(state_.time) ? std::max(latest, state_.time_floor)
                                                : std::max(state_.time, time->now);
-    if (state_.time < before) {  // Expired keys return, which followers may lack (I-R47).
+    const UnixTime offset_before = state_.wall_offset();
+    if (time->record) {
+      state_.time_record = time->record;
+      recent_changes_->set_wall_offset(state_.wall_offset());
+    }
+    // Expired keys return, or all expiry times move. The followers' copies show neither (I-R47).
+    if (state_.time < before ||
+        std::chrono::abs(state_.wall_offset() - offset_before) > ClusterTime::kIgnoredStep) {
       database_->RestartChanges(group);
     }
     group.uncertainty = std::max(latest, state_.time) - state_.time;
     engine_->for_replica().SetTime(state_.time);
   }
   group.time = state_.time;
+  group.wall_offset = state_.wall_offset();
 }
 
-// Compactions may have dropped their values, so these rows must not return at the earlier time.
-Result<void> StateMachine::DeleteRowsBelowFloor(UnixTime now) {
-  constexpr std::size_t kBatchBytes = 64 << 10;
-  engine_->for_replica().SetTime(now);
-  for (ScanOptions rest;;) {
-    if (!HasRoom()) {
-      FIRN_TRY(engine_->Flush());
-    }
-    Group group;
-    group.first_revision = engine_->LatestSequence().Next().value;
-    group.recent_changes.NoteGap();
-    const auto rows = engine_->NewSequencedIterator(rest);
-    rows->SkipValues();
-    for (rows->SeekToFirst(); rows->valid() && group.operations.size() < kBatchBytes;
-         rows->Next()) {
-      if (rows->expires().value_or(UnixTime::max()) <= state_.time_floor) {
-        group.Write({.kind = Kind::kDelete, .key = rows->key(), .value = {}});
-      }
-    }
-    FIRN_TRY(Commit(group));
-    if (!rows->valid()) {
-      return rows->status();
-    }
-    rest.lower = rows->key();
-  }
-}
-
-Result<void> StateMachine::StartNewHistory(ReplicaState state, UnixTime now) {
-  constexpr std::chrono::seconds kStrandedMin{10};
-  if (now > UnixTime{0} && state.time_floor > now + kStrandedMin) {
-    FIRN_TRY(DeleteRowsBelowFloor(now));
-    state.time = state.time_floor = now;
-  }
+Result<void> StateMachine::StartNewHistory(ReplicaState state) {
   state_ = std::move(state);
   Group group;
   group.first_revision = state_.index.value << kOrdinalBits;

@@ -57,9 +57,8 @@ class StateMachine {
   // nothing may be applied any more.
   void AbandonEntry(const etcd::StoreState& before) { state_.etcd = before; }
 
-  // Continues as a new cluster with this state, whose index is far ahead. Resets a time that is
-  // stranded ahead of `now`, which no other replica depends on any more.
-  Result<void> StartNewHistory(ReplicaState state, UnixTime now);
+  // Continues as a new cluster with this state, whose index is far ahead.
+  Result<void> StartNewHistory(ReplicaState state);
 
   // False while the memtables are full. Entries then wait in the log for a flush.
   bool HasRoom() const { return engine_->for_replica().HasRoom(); }
@@ -94,7 +93,6 @@ class StateMachine {
   StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions, ReplicaState state);
 
   void SetTime(const GroupHeader& header, Group& group);
-  Result<void> DeleteRowsBelowFloor(UnixTime now);
 
   Result<Outcome> Run(const Command& command, Group& group);
   Result<Outcome> RunWrite(const Command& command, Group& group);

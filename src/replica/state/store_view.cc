@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "db/read/snapshot_handle.h"
 #include "db/traced_multi_get.h"
+#include "replica/state/recent_changes.h"
+#include "replica/state/replica_state.h"
 
 namespace firn {
 
@@ -16,8 +18,18 @@ StoreView::StoreView(std::shared_ptr<const Engine> engine, UnixTime now, UnixTim
     : engine_(std::move(engine)),
       recent_changes_(std::move(recent_changes)),
       snapshot_(engine_->for_replica().TakeTimedSnapshot()),
+      wall_offset_(recent_changes_ ? recent_changes_->wall_offset() : UnixTime{0}),
       opened_at_(now),
       due_(std::make_shared<std::atomic<UnixTime>>(std::max(now, latest))) {}
+
+Result<StoreView> StoreView::AtWallTime(const std::shared_ptr<const Engine>& engine,
+                                        UnixTime wall) {
+  FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(engine->Applied().state));
+  StoreView view(engine, ClusterTimeOf(wall, state.wall_offset()));
+  view.wall_offset_ = state.wall_offset();
+  view.CatchUpWithClock();
+  return view;
+}
 
 UnixTime StoreView::time() const { return snapshot_.handle().time()->now(); }
 

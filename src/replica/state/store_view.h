@@ -26,6 +26,7 @@
 #include "format/keyspace_row.h"
 #include "replica/state/database_row.h"
 #include "replica/state/span_cursor.h"
+#include "replica/state/wall_time.h"
 
 namespace firn {
 
@@ -37,11 +38,15 @@ class StoreView {
   // as `latest`, the log decides about the keys that expire in between.
   explicit StoreView(std::shared_ptr<const Engine> engine, UnixTime now = {}, UnixTime latest = {},
                      std::shared_ptr<const RecentChanges> recent_changes = nullptr);
+  // For a store that no replica uses. Hides the keys that have expired by `wall`.
+  static Result<StoreView> AtWallTime(const std::shared_ptr<const Engine>& engine, UnixTime wall);
 
   const Engine& engine() const { return *engine_; }
   const Snapshot& snapshot() const { return snapshot_; }
   std::uint64_t revision() const { return snapshot_.sequence(); }
   UnixTime time() const;
+  // See wall_time.h. 0 unless the view is from a replica, or from AtWallTime.
+  UnixTime wall_offset() const { return wall_offset_; }
   // Those of the view's own store. Null unless a replica has opened the view.
   const RecentChanges* recent_changes() const { return recent_changes_.get(); }
   // A read that meets a key which expires by this time must be repeated.
@@ -83,6 +88,7 @@ class StoreView {
   std::shared_ptr<const Engine> engine_;
   std::shared_ptr<const RecentChanges> recent_changes_;
   Snapshot snapshot_;
+  UnixTime wall_offset_;
   UnixTime opened_at_;
   std::shared_ptr<std::atomic<UnixTime>> due_;  // Its upper bound. 0 once it has caught up.
 };

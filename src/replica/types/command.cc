@@ -18,7 +18,8 @@ namespace {
 constexpr std::uint8_t kGroupVersion = 1;
 constexpr std::uint8_t kTimedGroupVersion = 3;
 constexpr std::uint8_t kClusterTimeGroupVersion = 5;
-constexpr std::uint8_t kGroupVersionMax = kClusterTimeGroupVersion + 1;
+constexpr std::uint8_t kTimeRecordGroupVersion = 7;
+constexpr std::uint8_t kGroupVersionMax = kTimeRecordGroupVersion + 1;
 constexpr std::uint8_t kAuthorKind = 5;  // Prefixes a command; numbered like Command::Kind.
 // A kOpenSession with an offset has a kind of its own, at which earlier releases stop. Otherwise
 // they would give the session another id than the other members, and skip all its writes.
@@ -32,9 +33,10 @@ char StoredKindOf(const Command& command) {
 }
 
 char GroupVersionOf(const GroupHeader& header, bool is_wide) {
-  const std::uint8_t narrow = header.time          ? kClusterTimeGroupVersion
-                              : header.proposed_at ? kTimedGroupVersion
-                                                   : kGroupVersion;
+  const std::uint8_t narrow = header.time && header.time->record ? kTimeRecordGroupVersion
+                              : header.time                      ? kClusterTimeGroupVersion
+                              : header.proposed_at               ? kTimedGroupVersion
+                                                                 : kGroupVersion;
   return static_cast<char>(narrow + (is_wide ? 1 : 0));
 }
 
@@ -194,6 +196,9 @@ GroupBuilder::GroupBuilder(const GroupHeader& header)
     for (const auto field : {time->now, time->uncertainty, time->now - time->floor}) {
       PutVarint(bytes_, static_cast<std::uint64_t>(field.count()));
     }
+    if (time->record) {
+      PutString(bytes_, Encode(*time->record));
+    }
   }
 }
 
@@ -241,6 +246,12 @@ Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& co
   if (version >= kClusterTimeGroupVersion && version <= kGroupVersionMax) {
     header.time = {.now = TakeMilliseconds(in), .uncertainty = TakeMilliseconds(in)};
     header.time->floor = header.time->now - TakeMilliseconds(in);
+  }
+  if (version >= kTimeRecordGroupVersion && version <= kGroupVersionMax) {
+    header.time->record = DecodeTimeRecord(in.String());
+    if (in.ok() && !header.time->record) {
+      return Corrupt("invalid record of the time");
+    }
   }
   if (!in.ok()) {
     return Corrupt("truncated header");

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/elapsed_time.h"
 #include "firn/result.h"
 
 namespace firn {
@@ -122,15 +123,18 @@ struct LeaderTime {
   friend bool operator==(const LeaderTime&, const LeaderTime&) = default;
 };
 
-// The time that a majority of the clocks showed when a group was proposed (cluster_clock.h).
+// The cluster's time when a group was proposed (cluster_clock.h).
 struct ClusterTime {
-  std::chrono::milliseconds now{0};          // Since 1970. Keys expire by it.
-  std::chrono::milliseconds uncertainty{0};  // It may be this much later. Added to lifetimes.
-  std::chrono::milliseconds floor{0};        // The part of `now` that is confirmed.
+  std::chrono::milliseconds now{0};  // Keys expire by it.
+  // It may be this much later, which is added to lifetimes. Only earlier releases set this.
+  std::chrono::milliseconds uncertainty{0};
+  std::chrono::milliseconds floor{0};  // The part of `now` that is confirmed.
+  std::optional<TimeRecord> record{};  // The leader's, now and then. Requires kClusterLevel.
 
   // Smaller steps back are ignored, and the applied time stands still until they are made up.
+  static constexpr std::chrono::seconds kIgnoredStep{2};
   bool TurnsBack(std::chrono::milliseconds applied) const {
-    return now + uncertainty + std::chrono::seconds(2) < applied;
+    return now + uncertainty + kIgnoredStep < applied;
   }
   friend bool operator==(const ClusterTime&, const ClusterTime&) = default;
 };

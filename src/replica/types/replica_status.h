@@ -49,9 +49,9 @@ std::string_view Describe(WriteObstacle obstacle);
 // How the members' clocks relate to the cluster's time (cluster_clock.h). All 0 if they agree.
 struct ClockStatus {
   std::chrono::milliseconds own_error{0};  // This member's clock, less that of the majority.
-  // No majority of the reachable clocks agrees, so keys may expire this much too late.
+  // No majority of the reachable clocks agrees, so absolute times may be wrong by this much.
   std::chrono::milliseconds uncertainty{0};
-  // A majority of the clocks was set back, and the cluster's time is still this far ahead.
+  // The wall time may be this far ahead: the clocks have jumped, and no time server vouches for it.
   std::chrono::milliseconds time_ahead{0};
 };
 

@@ -62,8 +62,10 @@ void SetPageEnd(const KeyService& service, const ChangePage& page, v1::ChangesRe
 void SetClockBounds(const Replica& replica, const StoreView& view, v1::ReadResponse& response) {
   const UnixTime now = std::max(replica.ClusterNow(), UnixTime{0});
   const UnixTime latest = std::max({now, replica.ClusterNowMax(), view.due()});
-  response.set_clock_min_ms(static_cast<std::uint64_t>(now.count()));
-  response.set_clock_max_ms(static_cast<std::uint64_t>(latest.count()));
+  response.set_clock_min_ms(
+      static_cast<std::uint64_t>(WallTimeOf(now, view.wall_offset()).count()));
+  response.set_clock_max_ms(
+      static_cast<std::uint64_t>(WallTimeOf(latest, view.wall_offset()).count()));
 }
 
 }  // namespace

@@ -18,8 +18,9 @@ WriteOrError PrepareCommit(DatabaseService& service, CallContext& call,
   if (std::cmp_less_equal(request.release_snapshots_size(), service.limits.batch_operations_max)) {
     ReleaseSnapshots(service, call, request.release_snapshots());
   }
-  const std::optional<RpcError> too_early = CheckExpiryTimes(
-      request, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
+  const std::optional<RpcError> too_early =
+      CheckExpiryTimes(request, replica.ClusterNow() + replica.WallOffset(),
+                       [&replica] { return replica.Status().clock.time_ahead; });
   WriteOrError write = too_early ? *too_early
                                  : Validate(request, service.limits, replica.identity().cluster,
                                             call.MayHaveUnknownFields(), place);

@@ -281,9 +281,9 @@ std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixT
   }
   return RefusedInThisState(rpc::Cause::kInvalidRequest,
                             "expires_at_ms " + std::to_string(latest_past.count()) +
-                                " has passed by the cluster's time, which is " +
+                                " has passed by the cluster's clock, which may be " +
                                 std::to_string(ahead.count()) +
-                                " ms ahead of the members' clocks; use expire_after_ms");
+                                " ms ahead; use expire_after_ms, or synchronize the clocks");
 }
 
 WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits) {

@@ -50,8 +50,8 @@ enum class CommitPlace : std::uint8_t { kOwnCall, kInExchange };
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
                       std::uint64_t cluster_id, bool may_have_unknown_fields = true,
                       CommitPlace place = CommitPlace::kOwnCall);
-// Refuses a put that would delete its key only because the cluster's time, `now`, is far ahead of
-// the clocks. Calls `time_ahead` only for a time in the past.
+// Refuses a put that would delete its key only because the cluster's wall time, `now`, may be far
+// ahead. Calls `time_ahead` only for a time in the past.
 std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixTime now,
                                          const std::function<UnixTime()>& time_ahead);
 // Returns the write that the request may need. A list has one without operations.

@@ -74,7 +74,7 @@ CachedReads::Outcome ReadCall::ReadCached(const Engine& engine, const Snapshot* 
   if (const auto outcome = MultiGetInMemory(engine, snapshot, reads); outcome != kRead) {
     return outcome;
   }
-  ReadEncoder encoder = NewEncoder();
+  ReadEncoder encoder = NewEncoder(service_.replica.WallOffset());
   const bool is_answered = service_.keyspaces.VerifyRows(plan_.keyspaces, reads) &&
                            EncodeQueries(request_, reads, read_limits(), encoder);
   return is_answered ? kRead : kGaveUp;
@@ -84,7 +84,7 @@ std::optional<RpcError> ReadCall::Read(const StoreView& view) {
   if (std::optional<RpcError> error = service_.keyspaces.Verify(view, plan_.keyspaces)) {
     return error;
   }
-  ReadEncoder encoder = NewEncoder();
+  ReadEncoder encoder = NewEncoder(view.wall_offset());
   std::optional<RpcError> error = ReadQueries({.view = view,
                                                .request = request_,
                                                .spans = plan_.spans,
@@ -99,8 +99,8 @@ std::optional<RpcError> ReadCall::Read(const StoreView& view) {
   return error;
 }
 
-ReadEncoder ReadCall::NewEncoder() const {
-  return {request_, service_.replica.identity().cluster, call().encoded_fields()};
+ReadEncoder ReadCall::NewEncoder(UnixTime wall_offset) const {
+  return {request_, service_.replica.identity().cluster, wall_offset, call().encoded_fields()};
 }
 
 bool ReadCall::OpensSnapshot() const {
@@ -130,7 +130,8 @@ void ReadCall::FinishWithoutView() {
     hold_->Keep();
   }
   if (request_.queries().empty() && plan_.changes == nullptr) {
-    const auto now = std::max(service_.replica.ClusterNow(), std::chrono::milliseconds(0));
+    const Replica& replica = service_.replica;
+    const auto now = std::max(replica.ClusterNow() + replica.WallOffset(), UnixTime{0});
     response_.set_clock_min_ms(static_cast<std::uint64_t>(now.count()));
   }
   ReleaseAndEnd({});

@@ -36,7 +36,7 @@ class ReadCall final : public ViewRead {
   void Fail(const rpc::RpcStatus& status) override;
   void ReadAtOwner(const RpcError& refusal);
   CachedReads::Outcome ReadCached(const Engine& engine, const Snapshot* snapshot);
-  ReadEncoder NewEncoder() const;
+  ReadEncoder NewEncoder(UnixTime wall_offset) const;
   bool OpensSnapshot() const;
   void ReleaseAndEnd(const rpc::RpcStatus& status);
 

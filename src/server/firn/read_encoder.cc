@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/read_encoder.h"
 
+#include "replica/state/wall_time.h"
 #include "server/firn/wire_fields.h"
 
 namespace firn::server {
@@ -9,8 +10,8 @@ namespace {
 constexpr int kResultsField = v1::ReadResponse::kResultsFieldNumber;
 using CountField = wire::Varint<v1::QueryResult::kCountFieldNumber>;
 
-auto EntryField(std::string_view key, const ValueView& read) {
-  const auto expires_ms = static_cast<std::uint64_t>(read.expires.count());
+auto EntryField(std::string_view key, const ValueView& read, UnixTime wall_offset) {
+  const auto expires_ms = static_cast<std::uint64_t>(WallTimeOf(read.expires, wall_offset).count());
   return wire::Nested<v1::QueryResult::kEntriesFieldNumber>(
       wire::Bytes<v1::Entry::kKeyFieldNumber>{key},
       wire::Bytes<v1::Entry::kValueFieldNumber>{*read.value},
@@ -31,7 +32,8 @@ auto PointField(std::uint64_t cluster_id, std::uint64_t revision, UnixTime time)
 void ReadEncoder::AddKeyResult(const v1::Query& query, const ValueView& read) {
   const CountField count{read.value ? 1U : 0U};
   if (read.value && query.content() != v1::Query::CONTENT_COUNT) {
-    AppendField(out_, wire::Nested<kResultsField>(EntryField(query.span().key(), read), count));
+    AppendField(out_, wire::Nested<kResultsField>(
+                          EntryField(query.span().key(), read, wall_offset_), count));
   } else {
     AppendField(out_, wire::Nested<kResultsField>(count));
   }
@@ -46,7 +48,7 @@ void ReadEncoder::AddEstimate(const RangeEstimate& estimate) {
 }
 
 void ReadEncoder::AddEntry(std::string_view key, const ValueView& read) {
-  AppendField(out_, EntryField(key, read));
+  AppendField(out_, EntryField(key, read, wall_offset_));
 }
 
 void ReadEncoder::EndResult(std::uint64_t count, const v1::Span* rest) {
@@ -74,6 +76,7 @@ void ReadEncoder::AddCheck(const v1::Span& span, std::uint64_t count) {
 }
 
 void ReadEncoder::Finish(std::uint64_t revision, UnixTime time) {
+  time = WallTimeOf(time, wall_offset_);
   AppendField(out_, PointField<v1::ReadResponse::kPointFieldNumber>(cluster_id_, revision, time));
   if (has_read_set_) {
     const std::size_t start = out_.size();

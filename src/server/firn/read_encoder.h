@@ -16,9 +16,13 @@ namespace firn::server {
 
 class ReadEncoder {
  public:
-  // `out` must be empty.
-  ReadEncoder(const v1::ReadRequest& request, std::uint64_t cluster_id, std::string& out)
-      : has_read_set_(!request.omit_read_set()), cluster_id_(cluster_id), out_(out) {}
+  // `out` must be empty. The methods take the cluster's times, and encode the wall clock's.
+  ReadEncoder(const v1::ReadRequest& request, std::uint64_t cluster_id, UnixTime wall_offset,
+              std::string& out)
+      : has_read_set_(!request.omit_read_set()),
+        cluster_id_(cluster_id),
+        wall_offset_(wall_offset),
+        out_(out) {}
 
   int result_count() const { return result_count_; }
   bool has_rest() const { return has_rest_; }
@@ -41,6 +45,7 @@ class ReadEncoder {
 
   const bool has_read_set_;
   const std::uint64_t cluster_id_;
+  const UnixTime wall_offset_;
   std::string& out_;
   std::string checks_;
   std::size_t result_start_ = 0;

@@ -37,7 +37,6 @@ ConditionTexts TextsOf(const HealthProblem& condition) {
     case kNodeFailed: return {"node", "this node failed: " + condition.error, ""};
     case kClockWrong:
     case kClocksDisagree:
-    case kTimeAhead:
       return {"clock", condition.reason, "the problem with " + subject + " has ended"};
     default: return {};
   }

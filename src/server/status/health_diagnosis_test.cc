@@ -63,8 +63,7 @@ TEST(NodeHealth, AnArchiveIsHealthyOnlyIfItIsProvedAndNoDutyFails) {
 TEST(NodeHealth, WrongClocksDegradeANodeButLeaveItReady) {
   const std::pair<ClockStatus, const char*> cases[] = {
       {{.own_error = seconds(-90)}, "firn_clock_error_seconds -90\n"},
-      {{.uncertainty = seconds(90)}, "firn_clock_uncertainty_seconds 90\n"},
-      {{.time_ahead = seconds(90)}, "firn_clock_time_ahead_seconds 90\n"}};
+      {{.uncertainty = seconds(90)}, "firn_clock_uncertainty_seconds 90\n"}};
   for (const auto& [clock, metric] : cases) {
     NodeReport report = ReportOfALeader();
     report.replica.clock = clock;

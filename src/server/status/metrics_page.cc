@@ -305,10 +305,10 @@ void AddClocks(MetricsText& out, const ClockStatus& clock) {
   out.Gauge("firn_clock_error_seconds", "This node's clock, less that of a majority of the voters.")
       .Add(Seconds(clock.own_error));
   out.Gauge("firn_clock_uncertainty_seconds",
-            "How late keys may expire because no majority of the clocks agrees.")
+            "How wrong expiry times may be because no majority of the clocks agrees.")
       .Add(Seconds(clock.uncertainty));
   out.Gauge("firn_clock_time_ahead_seconds",
-            "How far the cluster's time is ahead of clocks that were set back.")
+            "How far the clocks have jumped ahead without a time server.")
       .Add(Seconds(clock.time_ahead));
 }
 

@@ -45,7 +45,6 @@ ProblemRow DescribeProblem(ProblemKind kind) {
     case kSlowRequests: return {"slow_requests", kWarning};
     case kClockWrong: return {"clock_wrong", kWarning};
     case kClocksDisagree: return {"clocks_disagree", kWarning};
-    case kTimeAhead: return {"time_ahead", kWarning};
     case kUnsafeBootstrap: return {"unsafe_bootstrap", kWarning};
     case kOldSnapshot: return {"old_snapshot", kWarning};
     case kLimitReached: return {"limit_reached", kWarning};

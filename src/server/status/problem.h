@@ -48,7 +48,6 @@ enum class ProblemKind : std::uint8_t {
   kSlowRequests,
   kClockWrong,
   kClocksDisagree,
-  kTimeAhead,
   kUnsafeBootstrap,
   kOldSnapshot,
   kLimitReached,

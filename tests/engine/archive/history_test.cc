@@ -156,6 +156,61 @@ TEST(ArchiveRetention, AWrongClockDeletesNoHistory) {
   }
 }
 
+// Runs a job for a second, after a day. Returns a moment at which "day" had the value.
+ArchiveTime RunDailyJob(TestArchive& machine, int day, bool reboots) {
+  machine.scheduler->Advance(24h);
+  if (reboots) {
+    machine.scheduler->manual_clock().Reboot();
+  }
+  machine.Open().value();
+  machine.database.Put("day", std::to_string(day)).value();
+  machine.database.Flush().value();
+  machine.database.SyncArchive().value();
+  const ArchiveTime moment = machine.Now();
+  machine.Run(1s);
+  machine.Close().value();
+  return moment;
+}
+
+TEST(ArchiveRetention, AJobWhoseClockIsAheadDeletesNothingEarly) {
+  for (const bool reboots : {false, true}) {
+    TestArchive machine;
+    machine.setup.options.retention = 24h * 7;
+    const ArchiveTime first = RunDailyJob(machine, 1, reboots);
+    for (int day = 2; day <= 6; ++day) {
+      machine.scheduler->SetWallClockError(day < 4 ? 0h : 24h * 6);
+      RunDailyJob(machine, day, reboots);
+    }
+    machine.scheduler->SetWallClockError(0h);
+    EXPECT_EQ(machine.Restore({.time = first}).value(), (Content{{"day", "1"}}));
+  }
+}
+
+TEST(ArchiveRetention, HistoryFromAClockThatWasBehindIsKept) {
+  TestArchive machine;
+  machine.setup.options.retention = 24h * 7;
+  for (int day = 1; day <= 6; ++day) {
+    machine.scheduler->SetWallClockError(day < 4 ? -24h * 30 : 0h);
+    RunDailyJob(machine, day, /*reboots=*/false);
+  }
+  ArchiveStore store(machine.store);
+  EXPECT_EQ(ReadNewestManifest(store).value()->horizon, 0U);
+}
+
+TEST(ArchiveRetention, ADailyJobDeletesOldHistory) {
+  for (const bool reboots : {false, true}) {
+    TestArchive machine;
+    machine.setup.options.retention = 24h * 2;
+    machine.scheduler->manual_clock().set_synchronized(reboots);
+    std::vector<ArchiveTime> moments;
+    for (int day = 0; day < 7; ++day) {
+      moments.push_back(RunDailyJob(machine, day, reboots));
+    }
+    EXPECT_FALSE(machine.Restore({.time = moments[1]})) << reboots;
+    EXPECT_EQ(machine.Restore({.time = moments[4]}).value(), (Content{{"day", "4"}}));
+  }
+}
+
 TEST(ArchiveDamage, EveryDamagedOrMissingObjectIsNamedAndNeverRestoredWrongly) {
   TestArchive machine;
   machine.setup.pace.base_interval = 2s;

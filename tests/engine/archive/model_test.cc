@@ -233,6 +233,9 @@ class Scenario {
              : kind == 1 ? machine_.memory->CloneAfterPowerLoss(random_)
                          : std::make_shared<MemoryFileSystem>();
     });
+    if (kind != 0) {
+      machine_.scheduler->manual_clock().Reboot();
+    }
     Reopen(kind == 0 ? history_.size() - 1 : kind == 1 ? opened_ : archived_, kind == 2);
   }
 
