@@ -33,6 +33,16 @@ Error CannotAdd(std::string_view user_key, std::string_view reason) {
 
 }  // namespace
 
+Error NotAnInteger(std::string_view user_key) {
+  return CannotAdd(
+      user_key,
+      "its value is not a 64-bit decimal integer: check the key, or put an integer first");
+}
+
+Error SumOverflows(std::string_view user_key) {
+  return CannotAdd(user_key, "the sum would overflow 64 bits: put a number closer to 0 first");
+}
+
 Result<Addition> DecideAdd(std::string_view user_key, std::optional<std::string_view> value,
                            std::int64_t number) {
   using Limits = std::numeric_limits<std::int64_t>;
@@ -42,12 +52,10 @@ Result<Addition> DecideAdd(std::string_view user_key, std::optional<std::string_
   const std::string_view bare = Bare(*value);
   const std::optional<std::int64_t> before = ParseInteger(bare);
   if (!before) {
-    return CannotAdd(user_key,
-                     "its value is not a 64-bit decimal integer: check the key, or put an integer "
-                     "first");
+    return NotAnInteger(user_key);
   }
   if (number > 0 ? *before > Limits::max() - number : *before < Limits::min() - number) {
-    return CannotAdd(user_key, "the sum would overflow 64 bits: put a number closer to 0 first");
+    return SumOverflows(user_key);
   }
   return Addition{.sum = *before + number,
                   .bare_value = bare.size() < value->size() ? std::optional(std::to_string(*before))

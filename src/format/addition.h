@@ -26,6 +26,10 @@ struct Addition {
 Result<Addition> DecideAdd(std::string_view user_key, std::optional<std::string_view> value,
                            std::int64_t number);
 
+// The two errors of DecideAdd, for a cluster, whose log records only which one it was.
+Error NotAnInteger(std::string_view user_key);
+Error SumOverflows(std::string_view user_key);
+
 // How a stored add reads its own text and the value below it.
 std::int64_t IntegerOrZero(std::string_view text);
 

@@ -24,7 +24,7 @@ void ColdRowGate::Add(const Command& command, CommandWaiter& waiter,
   }
   HeldCommand held{
       .command = command, .waiter = &waiter, .rows = {}, .answers = {}, .on_overdue = on_overdue};
-  held.rows.Add(command);
+  held.rows.Add(command, &setup_.node.machine->engine());
   for (const auto& [member, state] : cold_members_) {
     if (!held.rows.empty() && !state.is_blocked) {
       held.answers[member] = Answer::kAwaited;
@@ -45,7 +45,7 @@ void ColdRowGate::Add(const Command& command, CommandWaiter& waiter,
 bool ColdRowGate::AsksForRows(const Command& command) const {
   NeededRows rows;
   if (!cold_members_.empty()) {
-    rows.Add(command);
+    rows.Add(command, &setup_.node.machine->engine());
   }
   return !rows.empty();
 }

@@ -100,6 +100,24 @@ TEST_F(ColdRowGateTest, ACommitThatReadsRowsDelaysNoOtherOfItsList) {
   EXPECT_EQ(ValueAt(leader(), "k"), "v");
 }
 
+TEST_F(ColdRowGateTest, OnlyAnAddToARecentCounterStaysInItsList) {
+  const auto add_to = [](std::string_view key) {
+    return Encode(CommitCommand{.mutations = {{.kind = Mutation::Kind::kAdd,
+                                               .span = Span::Key(kDefaultKeyspace, key),
+                                               .value = "1",
+                                               .add_mode = Mutation::AddMode::kChecked}}});
+  };
+  Execute(world, leader(), {.kind = Command::Kind::kCommit, .operations = add_to("recent")});
+  SetOutage(true);
+  std::string list;
+  AppendListedCommit(list, add_to("other"));
+  AppendListedCommit(list, add_to("recent"));
+  const Outcome outcome =
+      Execute(world, follower(), {.kind = Command::Kind::kCommitList, .operations = list});
+  EXPECT_EQ(OutcomesOfCommits(outcome).value().at(0).code, Outcome::Code::kNotRun);
+  EXPECT_EQ(ValueAt(leader(), "recent"), "2");
+}
+
 TEST_F(ColdRowGateTest, ARowThatOnlyTheLeaderHasDoesNotBlockTheFollowers) {
   ASSERT_TRUE(ValueAt(leader(), etcd::KeyRowName("m")));
   SetOutage(true);

@@ -96,7 +96,7 @@ Result<ForwardedReply> DecodeForwardedReply(std::string_view bytes) {
   const auto code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
   const std::uint64_t revision = in.Varint();
   if (!in.ok() || status > CommandStatus::kColdRows || status == CommandStatus::kUnfit ||
-      code > Outcome::Code::kListed) {
+      code > Outcome::Code::kSumOverflows) {
     return MalformedMessage("forwarded reply", bytes);
   }
   return ForwardedReply{id, {status, {code, revision, std::string(in.rest())}}};

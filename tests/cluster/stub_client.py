@@ -45,6 +45,8 @@ class StubClient:
                 reason = error.trailing_metadata().get("firn-reason")
                 if error.code() == grpc.StatusCode.ABORTED:
                     raise Aborted(reason) from error
+                if error.trailing_metadata().get("firn-cause") == "CAUSE_INVALID_ADD":
+                    raise Aborted("INVALID_ADD") from error
                 if error.code() not in TRANSIENT_CODES and reason not in TRANSIENT_REASONS:
                     raise
                 failures.append(error.details())

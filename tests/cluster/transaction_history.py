@@ -110,7 +110,7 @@ class TransactionWorkload:
             return {"keyspace": keyspace, "delete_range": bounds_of(write)}
         fields = {name: write[name].encode() for name in ("key", "value") if name in write}
         if write["op"] == "add":
-            fields["delta"] = int(fields.pop("value"))
+            fields |= {"delta": int(fields.pop("value")), "return_sum": True}
         return {"keyspace": keyspace, write["op"]: fields}
 
     async def _query(self, client, spans, limit=0, **fields):
@@ -160,19 +160,21 @@ class TransactionWorkload:
                   "request_id": await client.new_request_id(), "hold_id": hold and hold["id"],
                   "release_snapshots": [first.snapshot] if first.snapshot else []}
         call = time.monotonic_ns()
-        if revision := await self._try_commit(client, commit):
+        if response := await self._try_commit(client, commit):
+            adds = [write for write in writes if write["op"] == "add"]
+            for add, total in zip(adds, response.sums, strict=True):
+                add["sum"] = str(total)
             self._record("held commit" if hold else "commit", call, entry["reads"] + reads, writes)
         if writes and self._one_in(8):
             client.switch_member()
-            assert await self._try_commit(client, commit) == revision
+            assert await self._try_commit(client, commit) == response
             self.events["resent commit"] += 1
 
     async def _try_commit(self, client, commit):
         try:
-            return (await client.call("Commit", **commit)).revision
+            return await client.call("Commit", **commit)
         except Aborted as aborted:
-            assert str(aborted) == "CONFLICT"
-            self.events["conflict"] += 1
+            self.events[{"CONFLICT": "conflict", "INVALID_ADD": "refused add"}[str(aborted)]] += 1
             return None
 
     async def _write_kv(self, client):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # DatabaseService on real processes.
+firn_python_test(database.add processes PYTEST add_test.py ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.balancer outside PYTEST balancer_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT} FIRN_CPP_AGENT=$<TARGET_FILE:cpp_agent>)
 firn_python_test(database.calls quick PYTEST calls_test.py)

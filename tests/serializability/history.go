@@ -43,8 +43,9 @@ type read struct {
 
 type write struct {
 	span
-	Op      string // put, delete, add, append, or drop for the whole keyspace.
+	Op      string // put, delete, add, unchecked_add, append, or drop for the whole keyspace.
 	Value   string
+	Sum     string // What an add has returned, if it is known.
 	Expires *window
 }
 
@@ -70,7 +71,7 @@ func (t *transaction) validate() error {
 		}
 	}
 	for _, w := range t.Writes {
-		writesKey := w.Key != nil && slices.Contains([]string{"put", "add", "append"}, w.Op)
+		writesKey := w.Key != nil && slices.Contains([]string{"put", "add", "unchecked_add", "append"}, w.Op)
 		if !writesKey && w.Op != "delete" && w.Op != "drop" {
 			return fmt.Errorf("the operation %q is unknown, or lacks its key", w.Op)
 		}

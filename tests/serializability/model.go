@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 type key struct{ keyspace, name string }
@@ -48,7 +49,9 @@ func (d database) run(t *transaction) (next []database) {
 		var written []database
 		for _, before := range next {
 			for _, state := range before.expire(t, w.choicesFor) {
-				written = append(written, state.apply(w))
+				if after, isPossible := state.apply(w); isPossible {
+					written = append(written, after)
+				}
 			}
 		}
 		next = written
@@ -92,7 +95,7 @@ func (t *transaction) choicesFor(k key) (mayStay, mayGo bool) {
 }
 
 func (w write) choicesFor(k key) (mayStay, mayGo bool) {
-	return true, (w.Op == "add" || w.Op == "append") && w.contains(k)
+	return true, (strings.HasSuffix(w.Op, "add") || w.Op == "append") && w.contains(k)
 }
 
 func (d database) allows(t *transaction) bool {
@@ -111,7 +114,8 @@ func (d database) allows(t *transaction) bool {
 	return !slices.ContainsFunc(t.Writes, func(w write) bool { return d.isDropped(w.Keyspace) })
 }
 
-func (d database) apply(w write) database {
+// apply fails if an add has met a value that is no integer, or has returned another sum.
+func (d database) apply(w write) (after database, isPossible bool) {
 	d.rows = maps.Clone(d.rows)
 	switch w.Op {
 	case "drop":
@@ -122,9 +126,15 @@ func (d database) apply(w write) database {
 		maps.DeleteFunc(d.rows, func(k key, _ row) bool { return w.contains(k) })
 	default:
 		k := key{w.Keyspace, *w.Key}
+		if r, exists := d.rows[k]; exists && w.Op == "add" {
+			if _, err := strconv.ParseInt(strings.TrimSpace(r.value), 10, 64); err != nil {
+				return d, false
+			}
+		}
 		d.rows[k] = d.rowAfter(k, w)
+		return d, w.Sum == "" || w.Sum == d.rows[k].value
 	}
-	return d
+	return d, true
 }
 
 func (d database) rowAfter(k key, w write) row {
@@ -136,6 +146,9 @@ func (d database) rowAfter(k key, w write) row {
 		}
 	}
 	if w.Op == "add" {
+		r.value = strings.TrimPrefix(strings.TrimSpace(r.value), "+")
+	}
+	if strings.HasSuffix(w.Op, "add") {
 		r.value = strconv.FormatInt(numberIn(r.value)+numberIn(w.Value), 10)
 	} else {
 		r.value += w.Value

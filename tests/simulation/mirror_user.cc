@@ -299,6 +299,7 @@ std::vector<Mutation> MirrorUser::DrawMutations() {
     mutation.value = context().history.Intern(std::to_string(1 + random_.Below(99'999)));
     const UnixTime lifetime(1 + random_.Below(random_.OneIn(2) ? 200 : 2'000));
     if (mutation.kind == kAdd) {
+      mutation.add_mode = Mutation::AddMode::kChecked;
       mutation.expiry = Mutation::Expiry::kAfter;
       mutation.time = lifetime;
     } else if (random_.OneIn(3)) {

@@ -43,7 +43,8 @@ void ExpectCasesOfTransactions(std::map<std::string, std::uint64_t>& sums, std::
        {"commits across elections", "commits with reads of two members", "commits with holds",
         "commits to dropped keyspaces", "plain writes among transactions", "refreshed first reads",
         "refreshed later reads", "pages that end inside a commit", "followers that start again",
-        "clock jumps of leaders", "lists of commits", "commits that have not run"}) {
+        "clock jumps of leaders", "lists of commits", "commits that have not run",
+        "refused adds"}) {
     EXPECT_GE(sums[event], runs / 3) << event;
   }
   for (const char* event :

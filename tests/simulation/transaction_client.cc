@@ -106,7 +106,10 @@ Mutation TransactionClient::DrawMutation() {
   value += std::to_string(1 + random_.Below(99'999));
   if (kind == kPut && random_.OneIn(6)) {
     value.resize(kLongValueBytes, '.');
+  } else if (kind == kPut && random_.OneIn(4)) {
+    value = " " + value + " ";
   }
+  mutation.add_mode = kind == kAdd ? attempt_->add_mode : mutation.add_mode;
   mutation.value = context_.history.Intern(value);
   mutation.expiry = static_cast<Mutation::Expiry>(random_.Below(kind == kPut ? 4 : 3));
   if (mutation.expiry >= Mutation::Expiry::kAfter) {
@@ -130,6 +133,7 @@ void TransactionClient::Begin() {
   }
   attempt_ = std::make_shared<Attempt>();
   attempt_->commit.value_bytes_max = kLongValueBytes;
+  attempt_->add_mode = static_cast<Mutation::AddMode>(random_.Below(3));
   attempt_->unread.resize(random_.OneIn(2) ? 1 : random_.Below(3));
   for (std::vector<Span>& spans : attempt_->unread) {
     std::generate_n(std::back_inserter(spans), 1 + random_.Below(3),
@@ -198,6 +202,7 @@ void TransactionClient::SendInList(ReadyCommit commit) {
   for (std::uint64_t count = 1 + random_.Below(2); count > 0; --count) {
     attempt_ = std::make_shared<Attempt>();
     attempt_->commit.value_bytes_max = kLongValueBytes;
+    attempt_->add_mode = static_cast<Mutation::AddMode>(random_.Below(3));
     attempt_->commit.mutations.push_back(DrawMutation());
     commits.push_back(Prepare(std::exchange(attempt_, nullptr)));
   }
@@ -264,6 +269,7 @@ void TransactionClient::CountOutcome(const Attempt& attempt, Outcome::Code code)
   context_.CountIf(code == Outcome::Code::kConditionFailed, "conflicts");
   context_.CountIf(code == Outcome::Code::kNoKeyspace, "commits to dropped keyspaces");
   context_.CountIf(code == Outcome::Code::kValueTooLarge, "refused appends");
+  context_.CountIf(code == Outcome::Code::kNotAnInteger, "refused adds");
   if (code == Outcome::Code::kApplied && !attempt.reads.empty()) {
     TestReplica* leader = context_.cluster.Leader();
     ++context_.counts["commits with reads"];
@@ -300,7 +306,8 @@ void TransactionClient::ChangeKeyspace() {
 
 void TransactionClient::Record(TransactionRecord record, const Outcome& outcome) {
   switch (outcome.code) {
-    case Outcome::Code::kApplied: break;
+    case Outcome::Code::kApplied: record.sums = DecodeSums(outcome.details); break;
+    case Outcome::Code::kNotAnInteger: record.kind = TransactionRecord::Kind::kRefusedAdd; break;
     case Outcome::Code::kNoKeyspace: record.kind = TransactionRecord::Kind::kNoKeyspace; break;
     case Outcome::Code::kConditionFailed:
     case Outcome::Code::kValueTooLarge: return;

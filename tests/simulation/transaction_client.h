@@ -39,8 +39,9 @@ class TransactionClient {
     std::vector<std::vector<Span>> unread;  // For each snapshot.
     CommitCommand commit;
     std::vector<SeenSpan> reads;
-    std::set<NodeId> members;  // Those that it has read from.
-    Term term;                 // At its first read.
+    std::set<NodeId> members;                                    // Those that it has read from.
+    Term term;                                                   // At its first read.
+    Mutation::AddMode add_mode = Mutation::AddMode::kUnchecked;  // Of all its adds.
   };
 
   struct ReadyCommit {

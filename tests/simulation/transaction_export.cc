@@ -40,9 +40,11 @@ std::string JsonRead(const SeenSpan& read) {
 
 // Whether a key may expire late depends on the reader too, so only CheckTransactions judges that.
 std::string JsonWrite(const Mutation& mutation, UnixTime start) {
-  constexpr std::array kNames = {"put", "delete", "add", "append"};
-  std::string text = "{" + JsonSpan(mutation.span) + R"(,"op":)" +
-                     JsonText(kNames.at(static_cast<std::size_t>(mutation.kind))) + R"(,"value":)" +
+  constexpr std::array kNames = {"put", "delete", "unchecked_add", "append"};
+  const char* const name = mutation.add_mode != Mutation::AddMode::kUnchecked
+                               ? "add"
+                               : kNames.at(static_cast<std::size_t>(mutation.kind));
+  std::string text = "{" + JsonSpan(mutation.span) + R"(,"op":)" + JsonText(name) + R"(,"value":)" +
                      JsonText(mutation.value);
   if (mutation.expiry >= Mutation::Expiry::kAfter) {
     const UnixTime base =
@@ -72,7 +74,8 @@ std::string JsonEffects(const TransactionRecord& record) {
 std::string ExportTransactions(const TransactionHistory& history) {
   std::string lines;
   for (const TransactionRecord& record : history.records) {
-    if (record.kind != TransactionRecord::Kind::kStaleSnapshot) {
+    if (record.kind != TransactionRecord::Kind::kStaleSnapshot &&
+        record.kind != TransactionRecord::Kind::kRefusedAdd) {
       lines += R"({"call":)" + std::to_string(record.start.count()) + R"(,"return":)" +
                std::to_string(record.end.count()) + "," + JsonEffects(record) + "}\n";
     }

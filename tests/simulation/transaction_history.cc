@@ -30,6 +30,16 @@ std::string DescribeRow(const std::string& value, const TimeBounds& expires, Uni
                     std::to_string((expires.latest - start).count()) + " ms after the call");
 }
 
+bool IsInteger(const std::string& text) {
+  return !text.empty() && text.find_first_not_of("-0123456789") == std::string::npos;
+}
+
+std::int64_t CounterIn(const std::string& text) { return IsInteger(text) ? std::stoll(text) : 0; }
+
+std::string Unpadded(const std::string& text) {
+  return text.starts_with(' ') && text.ends_with(' ') ? text.substr(1, text.size() - 2) : text;
+}
+
 class SerialModel {
  public:
   // Returns what is wrong with the record, or an empty text.
@@ -50,6 +60,11 @@ class SerialModel {
     }
     if (record.kind == kDrop) {
       keyspaces_.erase(record.keyspaces.begin()->first);
+    }
+    if (record.kind == kRefusedAdd) {
+      SerialModel trial = *this;
+      trial.ReplayCommit(record);
+      return trial.may_refuse_ ? "" : "an add was refused, but has met only integers";
     }
     return record.kind == kCommit ? ReplayCommit(record) : "";
   }
@@ -79,12 +94,22 @@ class SerialModel {
     if (const std::string wrong = CheckReads(commit, time); !wrong.empty()) {
       return "a commit " + wrong;
     }
+    may_refuse_ = false;
+    auto sum = commit.sums.begin();
     for (const Mutation& mutation : commit.mutations) {
       if (mutation.kind == Mutation::Kind::kDelete) {
         std::erase_if(rows_,
                       [&](const auto& row) { return SpanContains(mutation.span, row.first); });
-      } else {
-        Write(mutation, time, ExpiryBoundsOf(mutation, commit));
+        continue;
+      }
+      std::vector<PossibleRow>& versions = Write(mutation, time, ExpiryBoundsOf(mutation, commit));
+      if (mutation.add_mode == Mutation::AddMode::kReturnsSum &&
+          commit.kind == TransactionRecord::Kind::kCommit) {
+        const std::string seen = sum != commit.sums.end() ? std::to_string(*sum++) : "no sum";
+        std::erase_if(versions, [&](const PossibleRow& row) { return row.value != seen; });
+      }
+      if (versions.empty()) {
+        return "an add has a wrong sum, or has met no integer: " + std::string(mutation.span.start);
       }
     }
     return "";
@@ -94,19 +119,27 @@ class SerialModel {
     return rows_.try_emplace(key, 1).first->second;
   }
 
-  void Write(const Mutation& mutation, const TimeBounds& time, const TimeBounds& expires) {
+  // Returns the key's versions. A checked add rules out those that are no integer.
+  std::vector<PossibleRow>& Write(const Mutation& mutation, const TimeBounds& time,
+                                  const TimeBounds& expires) {
     auto& versions = VersionsOf({mutation.span.keyspace, std::string(mutation.span.start)});
     const bool is_put = mutation.kind == Mutation::Kind::kPut;
     bool may_start_anew = is_put;
     for (PossibleRow& row : std::exchange(versions, {})) {
       may_start_anew = may_start_anew || PossibleRow(row).AssumeGone(time);
-      if (!is_put && row.AssumeLive(time)) {
+      if (is_put || !row.AssumeLive(time)) {
+        continue;
+      }
+      if (mutation.add_mode == Mutation::AddMode::kUnchecked || IsInteger(Unpadded(row.value))) {
         versions.push_back({ValueAfter(mutation, row.value), row.expires});
+      } else {
+        may_refuse_ = true;
       }
     }
     if (may_start_anew) {
       versions.push_back({ValueAfter(mutation, ""), expires});
     }
+    return versions;
   }
 
   std::string CheckReads(const TransactionRecord& record, const TimeBounds& time) {
@@ -149,14 +182,9 @@ class SerialModel {
   PossibleRows rows_;
   KeyspaceNames keyspaces_;
   std::uint32_t last_keyspace_ = 0;
-  UnixTime time_{0};  // The log has reached it.
+  UnixTime time_{0};         // The log has reached it.
+  bool may_refuse_ = false;  // An add of the last commit may have met a value that is no integer.
 };
-
-std::int64_t CounterIn(const std::string& text) {
-  const bool is_number =
-      !text.empty() && text.find_first_not_of("-0123456789") == std::string::npos;
-  return is_number ? std::stoll(text) : 0;
-}
 
 }  // namespace
 
@@ -169,7 +197,10 @@ bool SpanContains(const Span& span, const RowKey& key) {
 std::string ValueAfter(const Mutation& mutation, const std::string& before) {
   std::string operand(mutation.value);
   switch (mutation.kind) {
-    case Mutation::Kind::kAdd: return std::to_string(CounterIn(before) + CounterIn(operand));
+    case Mutation::Kind::kAdd: {
+      const bool is_checked = mutation.add_mode != Mutation::AddMode::kUnchecked;
+      return std::to_string(CounterIn(is_checked ? Unpadded(before) : before) + CounterIn(operand));
+    }
     case Mutation::Kind::kAppend: return before + operand;
     default: return operand;
   }

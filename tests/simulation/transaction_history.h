@@ -52,7 +52,8 @@ struct TransactionRecord {
     kCommit,
     kCreate,
     kDrop,
-    kNoKeyspace,  // A refusal.
+    kNoKeyspace,  // This and the next are refusals.
+    kRefusedAdd,
     kSnapshot,
     kStaleSnapshot,  // Or one whose time is from its member's clock, and not from the log.
   };
@@ -67,6 +68,7 @@ struct TransactionRecord {
   KeyspaceNames keyspaces{};  // All that a snapshot has, or those that a command names.
   std::vector<SeenSpan> reads{};
   std::vector<Mutation> mutations{};  // With the lifetimes of their keyspaces filled in.
+  std::vector<std::int64_t> sums{};
 };
 
 struct TransactionHistory {

@@ -94,6 +94,7 @@ Mutation ReplicaMutationOf(const remote::Mutation& mutation, TransactionHistory&
     out.value =
         mutation.kind == kAdd ? history.Intern(std::to_string(mutation.delta)) : mutation.value;
   }
+  out.add_mode = mutation.kind == kAdd ? Mutation::AddMode::kChecked : out.add_mode;
   out.time = UnixTime(std::max(mutation.expires_at_ms, mutation.expire_after_ms));
   if (out.time != UnixTime{0}) {
     out.expiry = mutation.expires_at_ms != 0 ? Mutation::Expiry::kAt : Mutation::Expiry::kAfter;

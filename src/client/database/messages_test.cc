@@ -141,6 +141,18 @@ TEST(Messages, RefusesResultsThatDoNotFitTheQuery) {
   }
 }
 
+TEST(Messages, AsksForASumAndFindsItPackedOrNot) {
+  using Sums = std::vector<std::int64_t>;
+  const remote::Mutation increment{
+      .kind = BatchEntry::Kind::kAdd, .key = "k", .never_expires = true, .returns_sum = true};
+  ExpectMessage<v1::CommitRequest>(
+      EncodeCommit({.mutations = {increment}}, {}),
+      "mutations { keyspace {} add { key: 'k' return_sum: true } never_expires: true }");
+  EXPECT_EQ(DecodeCommitResponse(Bytes<v1::CommitResponse>("revision: 7 sums: 0")).sums, Sums{0});
+  EXPECT_EQ(DecodeCommitResponse("\x10\x05").sums, Sums{-3});
+  EXPECT_EQ(DecodeCommitResponse("\x12\x01\x80").sums, Sums{});
+}
+
 TEST(Messages, DecodesEveryKindOfChange) {
   const std::string commit = EncodeCommit({.mutations = mutations}, {});
   const auto generated = FromBytes<v1::CommitRequest>(commit);

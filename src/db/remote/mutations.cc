@@ -2,15 +2,14 @@
 #include "db/remote/mutations.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 
 #include "base/check.h"
 #include "db/read/expiry_margin.h"
 #include "db/remote/spans.h"
 #include "db/remote/unsupported.h"
+#include "format/addition.h"
 #include "format/expiry.h"
-#include "format/operand.h"
 
 namespace firn::remote {
 namespace {
@@ -39,12 +38,12 @@ Mutation MutationOf(const BatchOperation& operation, const KeyspaceId& keyspace)
                     .value = entry.value,
                     .upper = entry.upper};
   if (entry.kind == BatchEntry::Kind::kAdd) {
-    std::from_chars(entry.value.data(), entry.value.data() + entry.value.size(), mutation.delta);
+    mutation.delta = IntegerOrZero(entry.value);
   }
-  if (operation.kind == Kind::kPutWithExpiry) {
+  if (const std::optional<std::chrono::milliseconds> lifetime = LifetimeOf(operation)) {
+    SetLifetime(mutation, lifetime);
+  } else if (operation.kind == Kind::kPutWithExpiry) {
     mutation.expires_at_ms = PositiveMilliseconds(ExpiryOf(operation.value));
-  } else if (operation.kind == Kind::kMerge) {
-    SetLifetime(mutation, LifetimeOf(operation.value));
   }
   return mutation;
 }

@@ -2,21 +2,30 @@
 #include "db/remote/own_writes.h"
 
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "base/check.h"
 #include "db/remote/spans.h"
+#include "format/addition.h"
 
 namespace firn::remote {
 
-Result<void> OwnWrites::Effect::ApplyTo(std::optional<std::string>& value) const {
+Result<void> OwnWrites::Effect::ApplyTo(std::string_view key, std::optional<std::string>& value,
+                                        ReadMode mode) const {
   if (replaces) {
     value = base;
   }
-  if (!operands.empty()) {
-    MergeResult merged{.bytes = std::move(value)};
-    FIRN_TRY(ApplyOperands(merged, operands, {}));
-    value = std::move(merged.bytes);
+  for (const std::string_view stored : std::views::reverse(operands)) {
+    const PlainOperand operand = WithoutTimes(stored);
+    if (mode == ReadMode::kKeysOnly) {
+      value.emplace();
+    } else if (operand.kind == OperandKind::kAppend) {
+      (value ? *value : value.emplace()).append(operand.bytes);
+    } else {
+      FIRN_TRY_ASSIGN(const Addition addition, DecideAdd(key, value, IntegerOrZero(operand.bytes)));
+      value = std::to_string(addition.sum);
+    }
   }
   return {};
 }
@@ -31,11 +40,12 @@ std::size_t OwnWrites::count() const {
   return count_;
 }
 
-Result<void> OwnWrites::Add(std::string_view operations) {
-  return VisitOperations(operations, [this](const BatchOperation& operation) -> Result<void> {
+Result<void> OwnWrites::Add(std::string_view operations,
+                            std::optional<std::chrono::milliseconds> lifetime) {
+  return VisitOperations(operations, [&](const BatchOperation& operation) -> Result<void> {
     const MutexLock lock(mutex_);
     (operation.kind == Kind::kRangeDelete ? range_deletes_ : by_key_[operation.key])
-        .push_back({++count_, operation});
+        .push_back({++count_, operation, lifetime});
     return {};
   });
 }
@@ -43,7 +53,7 @@ Result<void> OwnWrites::Add(std::string_view operations) {
 OwnWrites::Effect OwnWrites::EffectOn(std::string_view key, std::size_t count) const {
   const MutexLock lock(mutex_);
   std::size_t deleted_by = 0;
-  for (const auto& [number, range] : range_deletes_) {
+  for (const auto& [number, range, lifetime] : range_deletes_) {
     if (number <= count && range.key <= key && Precedes(key, range.Tombstone({}).upper)) {
       deleted_by = number;
     }
@@ -59,6 +69,7 @@ OwnWrites::Effect OwnWrites::EffectOn(std::string_view key, std::size_t count) c
     if (write->number > count) {
       continue;
     }
+    effect.lifetime = operation.kind != Kind::kDelete ? write->lifetime : effect.lifetime;
     if (operation.kind != Kind::kMerge) {
       effect.replaces = true;
       effect.base = operation.kind == Kind::kPut ? std::optional(operation.value) : std::nullopt;
@@ -81,7 +92,7 @@ std::optional<std::string_view> OwnWrites::FindKey(Cut from, bool is_forward) co
 Cut OwnWrites::SkipDeleted(Cut from, bool is_forward, std::size_t count) const {
   const MutexLock lock(mutex_);
   for (bool has_moved = true; std::exchange(has_moved, false);) {
-    for (const auto& [number, range] : range_deletes_) {
+    for (const auto& [number, range, lifetime] : range_deletes_) {
       const Cut upper = range.Tombstone({}).upper;
       const Cut end = is_forward ? upper : range.key;
       if (number <= count && from != end && !Precedes(from, range.key) && !Precedes(upper, from)) {

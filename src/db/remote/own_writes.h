@@ -5,6 +5,7 @@
 // thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <forward_list>
 #include <map>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/read/read_mode.h"
 #include "db/remote/page_window.h"
 #include "format/operand.h"
 #include "wal/operations.h"
@@ -25,18 +27,22 @@ class OwnWrites {
   // What the writes do to one key.
   struct Effect {
     bool is_none() const { return !replaces && operands.empty(); }
-    // Replaces the stored value with the one that the transaction sees.
-    Result<void> ApplyTo(std::optional<std::string>& value) const;
+    // Replaces the stored value with the one that the transaction sees. An add fails as it would
+    // in the commit, unless only keys are read.
+    Result<void> ApplyTo(std::string_view key, std::optional<std::string>& value,
+                         ReadMode mode) const;
 
     bool replaces = false;                     // The stored value does not matter.
     std::optional<std::string_view> base{};    // What replaces it.
     std::vector<std::string_view> operands{};  // Newest first.
+    // Of a value that the writes create. Unset: the keyspace's.
+    std::optional<std::chrono::milliseconds> lifetime{};
   };
 
   // Returns a copy of the operations that lives as long as this object.
   std::string_view Keep(std::string_view operations);
-  // Takes operations from Keep.
-  Result<void> Add(std::string_view operations);
+  // Takes operations from Keep. None is a put with an expiry.
+  Result<void> Add(std::string_view operations, std::optional<std::chrono::milliseconds> lifetime);
 
   std::size_t count() const;
   Effect EffectOn(std::string_view key, std::size_t count) const;
@@ -49,6 +55,7 @@ class OwnWrites {
   struct Write {
     std::size_t number;
     BatchOperation operation;
+    std::optional<std::chrono::milliseconds> lifetime;
   };
 
   mutable Mutex mutex_;

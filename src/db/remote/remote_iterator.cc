@@ -186,11 +186,17 @@ class MergedRows final : public PagedIterator {
       own_value_ = current_.value;
     } else {
       own_value_.reset();
-      const auto lifetime = static_cast<std::uint64_t>(
+      const std::chrono::milliseconds of_keyspace(
           transaction_->keyspace != nullptr ? transaction_->keyspace->expire_after_ms.load() : 0);
-      current_.expires_at_ms = lifetime > 0 ? NowMs() + lifetime : 0;
+      const std::chrono::milliseconds lifetime =
+          effect.lifetime.value_or(of_keyspace.count() > 0 ? of_keyspace : kNeverExpires);
+      current_.expires_at_ms =
+          lifetime == kNeverExpires
+              ? 0
+              : NowMs() + static_cast<std::uint64_t>(std::max<std::int64_t>(lifetime.count(), 0));
     }
-    FIRN_TRY(effect.ApplyTo(own_value_));
+    FIRN_TRY(effect.ApplyTo(current_.key, own_value_,
+                            skips_values_ ? ReadMode::kKeysOnly : ReadMode::kValues));
     current_.value = own_value_ ? std::string_view(*own_value_) : std::string_view();
     return own_value_.has_value();
   }

@@ -73,7 +73,7 @@ Task<Values> RemoteTransaction::ReadKeys(std::span<const std::string_view> keys,
       values[i] = std::move(stored[next++]);
       current.checks.AddKey(keys[i], values[i].has_value());
     }
-    FIRN_CO_TRY(effects[i].ApplyTo(values[i]));
+    FIRN_CO_TRY(effects[i].ApplyTo(keys[i], values[i], mode));
   }
   co_return values;
 }
@@ -136,7 +136,8 @@ Result<void> RemoteTransaction::AddWrites(std::string_view operations) {
   } else {
     mutations_without_options_ = mutations_.size();
   }
-  return current.writes.Add(operations);
+  return current.writes.Add(operations,
+                            write_options_ ? write_options_->expire_after : std::nullopt);
 }
 
 std::vector<Check> RemoteTransaction::Checks() const {

@@ -9,6 +9,8 @@
 #include "golden/golden.h"
 #include "replica/log/vote_file.h"
 #include "replica/types/command.h"
+#include "replica/types/commit_list.h"
+#include "replica/types/database_commands.h"
 #include "wal/operations.h"
 
 namespace firn::raft_log_test {
@@ -314,6 +316,23 @@ std::string RangeDeleteGroupOf(const golden::Command& command) {
   return group.Take();
 }
 
+// An increment, and the outcomes of a list in which it has this sum and another add fails.
+std::string IncrementExampleOf(const golden::Command& command) {
+  const std::string key = command.Get("key");
+  if (command.name == "increment") {
+    const std::string delta = command.Get("delta");
+    return Encode(CommitCommand{.value_bytes_max = 0,
+                                .mutations = {{.kind = Mutation::Kind::kAdd,
+                                               .span = Span::Key(kDefaultKeyspace, key),
+                                               .value = delta,
+                                               .add_mode = Mutation::AddMode::kReturnsSum}}});
+  }
+  std::vector<Outcome> outcomes{{.revision = 7},
+                                {Outcome::Code::kNotAnInteger, 7, EncodeRefusedKey(key)}};
+  PutSum(outcomes.front().details, std::stoll(command.Get("sum")));
+  return EncodeListedOutcomes(outcomes);
+}
+
 // The worked examples of docs/internals/format/raft-log.md.
 std::string RunExample(const golden::Command& command) {
   const auto number = [&](const char* name) { return std::stoull(command.Get(name)); };
@@ -333,6 +352,9 @@ std::string RunExample(const golden::Command& command) {
   }
   if (command.name == "range") {
     return golden::HexDump(RangeDeleteGroupOf(command));
+  }
+  if (command.name == "increment" || command.name == "outcomes") {
+    return golden::HexDump(IncrementExampleOf(command));
   }
   if (command.name == "doubt") {
     const VoteRecord record{

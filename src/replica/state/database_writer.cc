@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <forward_list>
 #include <map>
 #include <string>
 #include <utility>
@@ -11,7 +12,6 @@
 #include "base/check.h"
 #include "format/operand.h"
 #include "limits/limit.h"
-#include "replica/state/change_rows.h"
 #include "replica/state/needed_rows.h"
 #include "replica/state/read_checks.h"
 #include "replica/types/commit_list.h"
@@ -92,6 +92,7 @@ bool ResolveExpiry(Mutation& mutation, const Lifetimes& lifetimes, const GroupBa
 struct MutationSurvey {
   bool has_key_under_mark = false;
   bool has_append = false;
+  bool has_checked_add = false;
   bool has_uncertain_lifetime = false;
 };
 
@@ -101,6 +102,7 @@ MutationSurvey SurveyOf(const EncodedMutations& mutations, const Lifetimes& life
   mutations.ForEach([&](Mutation mutation) {
     survey.has_key_under_mark |= IsKeyUnderMark(mutation.span);
     survey.has_append |= mutation.kind == Mutation::Kind::kAppend;
+    survey.has_checked_add |= mutation.add_mode != Mutation::AddMode::kUnchecked;
     survey.has_uncertain_lifetime |= !ResolveExpiry(mutation, lifetimes, batch);
   });
   return survey;
@@ -205,6 +207,17 @@ Result<Outcome> DatabaseWriter::RunCommit(std::string_view encoded, GroupBatch& 
   if (!is_current) {
     return batch.OutcomeOf(Outcome::Code::kConditionFailed);
   }
+  AddVerdict verdict;
+  if (survey.has_checked_add) {
+    const AddSetting setting{
+        .now = batch.time,
+        .read = [&batch](std::string_view key) { return batch.Read(key); },
+        .resolve_expiry = [&](Mutation& mutation) { ResolveExpiry(mutation, lifetimes, batch); }};
+    FIRN_TRY_ASSIGN(verdict, CheckAdds(commit.mutations, setting));
+    if (verdict.code != Outcome::Code::kApplied) {
+      return Outcome{verdict.code, batch.LastRevision(), EncodeRefusedKey(verdict.key)};
+    }
+  }
   if (survey.has_append) {
     FIRN_TRY_ASSIGN(const bool fits, append_limit_.Allows(commit, batch));
     if (!fits) {
@@ -220,14 +233,39 @@ Result<Outcome> DatabaseWriter::RunCommit(std::string_view encoded, GroupBatch& 
     ++batch.count;
   }
   ChangeWriter changes(row_, batch, commit.head.keyspaces);
+  Outcome outcome;
+  std::forward_list<std::string> sums;
+  auto checked = verdict.adds.begin();
   commit.mutations.ForEach([&](Mutation mutation) {
     ResolveExpiry(mutation, lifetimes, batch);
-    WriteMutation(mutation, batch);
-    changes.Add(mutation, batch.LastRevision());
+    if (mutation.kind != Mutation::Kind::kAdd || !survey.has_checked_add) {
+      WriteMutation(mutation, batch);
+      return changes.Add(mutation, batch.LastRevision());
+    }
+    if (mutation.add_mode == Mutation::AddMode::kReturnsSum) {
+      PutSum(outcome.details, checked->sum);
+    }
+    WriteSum(mutation, *checked, sums.emplace_front(std::to_string(checked->sum)), batch, changes);
+    ++checked;
   });
-  Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
+  outcome.revision = batch.LastRevision();
   changes.Finish();
   return outcome;
+}
+
+// A put spares later reads the operands. Followers still get the add, as they always have, unless
+// they would miscount it.
+void DatabaseWriter::WriteSum(Mutation add, const CheckedAdd& checked, std::string_view text,
+                              GroupBatch& batch, ChangeWriter& changes) {
+  const Mutation put{
+      .kind = Mutation::Kind::kPut,
+      .span = add.span,
+      .value = text,
+      .expiry = checked.expires == UnixTime{0} ? Mutation::Expiry::kNever : Mutation::Expiry::kAt,
+      .time = checked.expires};
+  WriteMutation(put, batch);
+  add.add_mode = Mutation::AddMode::kUnchecked;
+  changes.Add(checked.was_padded ? put : add, batch.LastRevision());
 }
 
 Result<Outcome> DatabaseWriter::RunCommitList(std::string_view encoded, GroupBatch& batch) {

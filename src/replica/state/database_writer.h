@@ -15,6 +15,8 @@
 #include "db/engine.h"
 #include "format/keyspace_row.h"
 #include "replica/state/append_limit.h"
+#include "replica/state/change_rows.h"
+#include "replica/state/checked_adds.h"
 #include "replica/state/database_row.h"
 #include "replica/state/group_batch.h"
 #include "replica/types/database_commands.h"
@@ -47,6 +49,9 @@ class DatabaseWriter {
   Outcome DeleteRange(const Span& range, std::string_view dropped_name, GroupBatch& batch);
   // The mutation's expiry is resolved.
   void WriteMutation(const Mutation& mutation, GroupBatch& batch);
+  // `text` is the sum, and must outlive `changes`.
+  void WriteSum(Mutation add, const CheckedAdd& checked, std::string_view text, GroupBatch& batch,
+                ChangeWriter& changes);
 
   Result<Outcome> RunKeyspaceCommand(const KeyspaceCommand& command, GroupBatch& batch);
   Result<void> StartChanges(GroupBatch& batch);

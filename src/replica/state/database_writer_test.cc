@@ -104,6 +104,9 @@ class DatabaseWriterTest : public testing::Test {
       mutation.span = Key(mutation.span.start);
       mutation.value = Keep(std::string(random.Below(3) == 0 ? 400 : 1, '1'));
     }
+    if (mutation.kind == kAdd) {
+      mutation.add_mode = static_cast<Mutation::AddMode>(random.Below(3));
+    }
     return random.Below(2) == 0 ? mutation : Expiring(mutation, 1s * (1 + random.Below(20)));
   }
   Span RandomSpan(Random& random) {
@@ -190,9 +193,106 @@ TEST_F(CommitListTest, MalformedListsAndOutcomesAreRefused) {
     EXPECT_FALSE(CheckDatabaseCommand({.kind = Command::Kind::kCommitList, .operations = list}));
   }
   using namespace std::string_literals;
-  for (const std::string& details : {""s, "\0\0\0"s, "\1\0"s, "\1\x0c\0"s, "\x81\x08\0\0"s}) {
+  for (const std::string& details :
+       {""s, "\0\0\0"s, "\1\0"s, "\1\x0c\0"s, "\x81\x08\0\0"s, "\1\x0f\0"s, "\2\x80\0\1x"s}) {
     EXPECT_FALSE(OutcomesOfCommits({.code = kListed, .details = details}));
   }
+}
+
+class CheckedAddTest : public CommitListTest {
+ protected:
+  using Sums = std::vector<std::int64_t>;
+
+  static Mutation Increment(std::string_view key, std::string_view number = "1") {
+    return {kAdd, Key(key), number, {}, {}, Mutation::AddMode::kReturnsSum};
+  }
+  Outcome Run(std::vector<Mutation> mutations) {
+    return ApplyGroup({CommitOf({.mutations = std::move(mutations)})}).at(0);
+  }
+  Sums SumsOf(std::vector<Mutation> mutations) {
+    const Outcome outcome = Run(std::move(mutations));
+    EXPECT_EQ(outcome.code, kApplied);
+    return DecodeSums(outcome.details);
+  }
+};
+
+TEST_F(CheckedAddTest, FailsItsWholeCommitAndNoOther) {
+  Mutate({{kPut, Key("json"), "{}"}, {kPut, Key("max"), "9223372036854775807"}});
+  const std::vector<CommitCommand> commits = {
+      {.mutations = {Increment("a")}},
+      {.mutations = {{kPut, Key("lost"), "x"}, Increment("a"), Increment("json")}},
+      {.mutations = {Increment("max")}},
+      {.mutations = {Increment("a", "-3"), Increment("max", "-1")}}};
+  const std::vector<Outcome> outcomes =
+      OutcomesOfCommits(ApplyGroup({ListOf(commits)}).at(0)).value();
+  EXPECT_TRUE(std::ranges::equal(
+      outcomes, std::array{kApplied, kNotAnInteger, kSumOverflows, kApplied}, {}, &Outcome::code));
+  EXPECT_EQ(DecodeRefusedKey(outcomes.at(1).details), "json");
+  EXPECT_EQ(DecodeSums(outcomes.at(3).details), (Sums{-2, INT64_MAX - 1}));
+  EXPECT_EQ(Content(View()), "a=-2 json={} max=9223372036854775806 ");
+}
+
+TEST_F(CheckedAddTest, MeetsWhatItsCommitHasWrittenBefore) {
+  for (const Mutation& repair :
+       std::vector<Mutation>{{kPut, Key("k"), " +0\n"},
+                             {kDelete, Key("k")},
+                             {kDelete, Span::Range(0, "k", "l")},
+                             {kPut, Key("k"), "x", Mutation::Expiry::kAt, 1ms}}) {
+    Mutate({{kPut, Key("k"), "text"}});
+    EXPECT_EQ(SumsOf({repair, Increment("k"), {kAppend, Key("k"), "0"}, Increment("k")}),
+              (Sums{1, 11}));
+  }
+  EXPECT_EQ(SumsOf({{kDelete, Span::Range(0, "a", "k")}, Increment("k")}), Sums{12});
+  EXPECT_EQ(Run({{kAppend, Key("k"), "x"}, Increment("k"), {kDelete, Key("k")}}).code,
+            kNotAnInteger);
+}
+
+TEST_F(CheckedAddTest, KeepsAnExpiryAndStartsAnewAfterIt) {
+  Manage({.name = "s", .options = {.expire_after = 5s}});
+  Mutation increment = Increment("k");
+  increment.span.keyspace = 1;
+  for (const std::int64_t sum : {1, 2, 3, 1}) {
+    const Command commit = CommitOf({.keyspaces = {{1, "s"}}, .mutations = {increment}});
+    EXPECT_EQ(DecodeSums(ApplyGroup({commit}).at(0).details), Sums{sum});
+    PassTime(2s);
+  }
+}
+
+TEST_F(CheckedAddTest, ARepetitionGetsTheFirstSumsAfterARestart) {
+  const std::uint64_t session = OpenSession();
+  const CommitCommand commit{.mutations = {Increment("a", "-9223372036854775808")}};
+  const std::vector commands = {CommitOf(commit, {session, 1}),
+                                ListOf({commit, {.mutations = {Increment("a")}}}, {session, 2})};
+  const std::vector<Outcome> first = ApplyGroup(commands);
+  EXPECT_EQ(DecodeSums(first.at(0).details), Sums{INT64_MIN});
+  replica_.engine().Flush().value();
+  Random random(1);
+  replica_.Crash(log_, random);
+  EXPECT_EQ(ApplyGroup(commands), first);
+  EXPECT_EQ(Content(View()), "a=-9223372036854775807 ");
+}
+
+TEST_F(CheckedAddTest, AFollowerGetsAPutWhereItWouldMiscountTheAdd) {
+  Mutate({Expiring({kPut, Key("k"), " +100\n"}, 1h)});
+  ChangeQuery query{.after = View().revision(), .accepts_recent = true};
+  Mutate({Increment("k"), Increment("k")});
+  std::vector<Mutation> changes;
+  ReadChanges(View(), query, [&](const FoundChange& change) {
+    changes.push_back(change.mutation);
+    changes.back().span = Key("k");
+    changes.back().value = Keep(std::string(change.mutation.value));
+  }).value();
+  EXPECT_EQ(changes,
+            (std::vector<Mutation>{{kPut, Key("k"), "101", Mutation::Expiry::kAt, time_.now + 1h},
+                                   {kAdd, Key("k"), "1", Mutation::Expiry::kNever}}));
+}
+
+TEST_F(CheckedAddTest, AnUncheckedOneKeepsItsMeaningAndNeedsNoRow) {
+  Mutate({{kPut, Key("a"), "100\n"}, {kAdd, Key("a"), "1"}});
+  EXPECT_EQ(Content(View()), "a=1 ");
+  NeededRows rows;
+  rows.Add(ListOf({AddTo("a"), {.mutations = {Increment("b"), Increment("b")}}}));
+  EXPECT_EQ(rows.names, std::vector<std::string>{"b"});
 }
 
 TEST_F(DatabaseWriterTest, ConditionsSeeTheRevisionsOfWritesBetweenOtherRows) {
@@ -716,6 +816,7 @@ TEST_F(DatabaseWriterTest, ReplicasAgreeWhateverTheirCompactionsAndCrashes) {
   }
   EXPECT_GT(verdicts[kConditionFailed], 100);
   EXPECT_GT(verdicts[kValueTooLarge], 0);
+  EXPECT_GT(verdicts[kNotAnInteger], 0);
 }
 
 }  // namespace

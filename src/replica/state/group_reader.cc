@@ -19,7 +19,11 @@ Result<TracedRead> GroupReader::Get(std::string_view name, ReadMode mode) {
     has_read_disk_ = true;
     if (commands_.size() > 1 || commands_.front().kind == Command::Kind::kCommitList) {
       Prefetch();
+    } else {
+      prefetches_next_ = commands_.front().kind == Command::Kind::kCommit;
     }
+  } else if (std::exchange(prefetches_next_, false)) {
+    Prefetch();
   }
   return retry_.Run([&] { return engine_.Get(name, {}, mode); });
 }

@@ -39,6 +39,7 @@ class GroupReader {
   const std::span<const Command> commands_;
   const ReadRetry retry_;
   bool has_read_disk_ = false;
+  bool prefetches_next_ = false;  // A lone commit gains from it only if it reads a second row.
 };
 
 }  // namespace firn

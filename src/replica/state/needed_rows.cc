@@ -87,12 +87,26 @@ Result<void> LoadKeysOfLease(const Engine& engine, std::uint64_t lease) {
   return attached->status();
 }
 
-void AddRowsOf(CommitCommand commit, NeededRows& rows, const EncodedMutations& mutations = {}) {
-  mutations.ForEach([&rows](const Mutation& mutation) {
-    if (mutation.kind == Mutation::Kind::kAppend) {
-      rows.names.push_back(StoredKeyOf(mutation.span.keyspace, mutation.span.start));
+bool IsInMemtable(const Engine& engine, std::string_view name) {
+  const auto read = engine.GetInMemory(name, nullptr, ReadMode::kKeysOnly);
+  return read && read->has_value() && (*read)->trace.source == ReadTrace::kMemtable;
+}
+
+void AddRowsOf(const EncodedMutations& mutations, NeededRows& rows, const Engine* leader) {
+  constexpr std::uint64_t kLookupsMax = 1'024;  // They run on the driver's thread.
+  const bool may_look_up = leader != nullptr && mutations.count <= kLookupsMax;
+  mutations.ForEach([&](const Mutation& mutation) {
+    const bool is_checked_add = mutation.add_mode != Mutation::AddMode::kUnchecked;
+    if (is_checked_add || mutation.kind == Mutation::Kind::kAppend) {
+      std::string name = StoredKeyOf(mutation.span.keyspace, mutation.span.start);
+      if (!is_checked_add || !may_look_up || !IsInMemtable(*leader, name)) {
+        RowCollector{rows}.Add(std::move(name));
+      }
     }
   });
+}
+
+void AddRowsOf(CommitCommand commit, NeededRows& rows) {
   for (const ReadCheck& check : std::exchange(commit.checks, {})) {
     if (check.span.is_range) {
       commit.checks.push_back(check);
@@ -112,7 +126,7 @@ Result<void> LoadCheckedRanges(const Engine& engine, std::string_view encoded) {
 
 }  // namespace
 
-void NeededRows::Add(const Command& command) {
+void NeededRows::Add(const Command& command, const Engine* leader) {
   const RowCollector collector{*this};
   if (command.condition.kind != Condition::Kind::kNone) {
     const bool is_probed = ReadModeOf(command.condition) == ReadMode::kKeysOnly;
@@ -120,9 +134,10 @@ void NeededRows::Add(const Command& command) {
   }
   if (command.kind == Command::Kind::kCommit) {
     SplitCommit commit = SplitCheckedCommit(command.operations);
-    AddRowsOf(std::move(commit.head), *this, commit.mutations);
+    AddRowsOf(commit.mutations, *this, leader);
+    AddRowsOf(std::move(commit.head), *this);
   } else if (command.kind == Command::Kind::kCommitList) {
-    ForEachListedCommit(command, [this](const Command& commit) { Add(commit); });
+    ForEachListedCommit(command, [&](const Command& commit) { Add(commit, leader); });
   } else if (command.kind == Command::Kind::kKeyspace) {
     using enum KeyspaceCommand::Kind;
     const KeyspaceCommand::Kind kind = DecodeKeyspaceCommand(command.operations).value().kind;

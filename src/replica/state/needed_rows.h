@@ -22,7 +22,9 @@ inline ReadMode ReadModeOf(const Condition& condition) {
 }
 
 struct NeededRows {
-  void Add(const Command& command);
+  // With `leader`, it leaves out the counters that this store has in a memtable. Every member has
+  // written those lately, so none has them only in a cold table.
+  void Add(const Command& command, const Engine* leader = nullptr);
   bool has_scans() const { return !ranges.empty() || !leases.empty() || !checks.empty(); }
   bool empty() const { return names.empty() && probed_names.empty() && !has_scans(); }
 

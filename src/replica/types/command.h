@@ -106,11 +106,14 @@ struct Outcome {
     kClocksDisagree = 10,  // A lifetime could become much too long.
     kNotRun = 11,          // For a commit of a list: it was left out.
     kListed = 12,          // A commit list has run, and `details` has the outcomes of its commits.
+    // A checked add has failed, so its commit has written nothing. `details` has the key.
+    kNotAnInteger = 13,
+    kSumOverflows = 14,
   };
 
   Code code = Code::kApplied;
   std::uint64_t revision = 0;  // Its last operation's revision, or the current one if it failed.
-  std::string details{};       // For an etcd command (etcd/command.h), and with kListed.
+  std::string details{};       // See etcd/command.h, database_commands.h and commit_list.h.
 
   friend bool operator==(const Outcome&, const Outcome&) = default;
 };

@@ -6,6 +6,12 @@
 #include "base/coding.h"
 
 namespace firn {
+namespace {
+
+// In the code of a run. The details of each of its commits follow.
+constexpr std::uint8_t kRunHasDetails = 0x80;
+
+}  // namespace
 
 void AppendListedCommit(std::string& list, std::string_view commit) { PutString(list, commit); }
 
@@ -28,13 +34,18 @@ std::string EncodeListedOutcomes(std::span<const Outcome> outcomes) {
   };
   std::string out;
   for (std::size_t first = 0, end = 0; first < outcomes.size(); first = end) {
+    const bool has_details = !outcomes[first].details.empty();
     while (end < outcomes.size() && outcomes[end].code == outcomes[first].code &&
-           step_to(end) == step_to(first)) {
+           step_to(end) == step_to(first) && outcomes[end].details.empty() != has_details) {
       ++end;
     }
     PutVarint(out, end - first);
-    out.push_back(static_cast<char>(outcomes[first].code));
+    out.push_back(static_cast<char>(static_cast<std::uint8_t>(outcomes[first].code) |
+                                    (has_details ? kRunHasDetails : 0)));
     PutVarint(out, step_to(first));
+    for (std::size_t i = first; has_details && i < end; ++i) {
+      PutString(out, outcomes[i].details);
+    }
   }
   return out;
 }
@@ -48,15 +59,18 @@ Result<std::vector<Outcome>> OutcomesOfCommits(const Outcome& outcome) {
   Decoder in(outcome.details);
   do {
     const std::uint64_t count = in.Varint();
-    const auto code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
+    const auto head = in.Little<std::uint8_t>();
+    const auto code = static_cast<Outcome::Code>(head & ~kRunHasDetails);
     const std::uint64_t step = in.Varint();
-    if (!in.ok() || count == 0 || count > kListedCommitsMax - outcomes.size() ||
-        code >= Outcome::Code::kListed) {
-      return Error{ErrorCode::kCorruption, "the outcomes of a commit list are malformed"};
-    }
-    for (std::uint64_t i = 0; i < count; ++i) {
+    const bool is_valid = count > 0 && count <= kListedCommitsMax - outcomes.size() &&
+                          code != Outcome::Code::kListed && code <= Outcome::Code::kSumOverflows;
+    for (std::uint64_t i = 0; is_valid && i < count; ++i) {
       revision += step;
-      outcomes.push_back({.code = code, .revision = revision});
+      const std::string_view details = (head & kRunHasDetails) != 0 ? in.String() : "";
+      outcomes.push_back({.code = code, .revision = revision, .details = std::string(details)});
+    }
+    if (!is_valid || !in.ok()) {
+      return Error{ErrorCode::kCorruption, "the outcomes of a commit list are malformed"};
     }
   } while (!in.done());
   return outcomes;

@@ -12,6 +12,9 @@
 namespace firn {
 namespace {
 
+// The modes of a checked add are stored as the next two kinds.
+constexpr int kLastKind = static_cast<int>(Mutation::Kind::kAppend);
+
 [[gnu::cold, gnu::noinline]] Error MalformedCommand(std::string_view what) {
   return {ErrorCode::kCorruption, std::string("group: malformed ").append(what)};
 }
@@ -39,6 +42,10 @@ bool FitsEngine(const Mutation& mutation) {
 bool TakeAfterSpan(Decoder& in, Mutation& mutation) {
   const auto head = in.Little<std::uint8_t>();
   mutation.kind = static_cast<Mutation::Kind>(head & 15);
+  if (const int mode = (head & 15) - kLastKind; mode == 1 || mode == 2) {
+    mutation.kind = Mutation::Kind::kAdd;
+    mutation.add_mode = static_cast<Mutation::AddMode>(mode);
+  }
   mutation.expiry = static_cast<Mutation::Expiry>(head >> 4);
   const bool is_delete = mutation.kind == Mutation::Kind::kDelete;
   const bool has_time = mutation.expiry >= Mutation::Expiry::kAfter;
@@ -125,8 +132,10 @@ std::size_t EstimateEncodedBytes(const CommitCommand& commit) {
 
 void PutMutation(std::string& out, const Mutation& mutation) {
   PutSpan(out, mutation.span);
-  out.push_back(
-      static_cast<char>(static_cast<int>(mutation.kind) | static_cast<int>(mutation.expiry) << 4));
+  const int kind = mutation.add_mode == Mutation::AddMode::kUnchecked
+                       ? static_cast<int>(mutation.kind)
+                       : kLastKind + static_cast<int>(mutation.add_mode);
+  out.push_back(static_cast<char>(kind | static_cast<int>(mutation.expiry) << 4));
   if (mutation.kind != Mutation::Kind::kDelete) {
     PutString(out, mutation.value);
   }
@@ -198,6 +207,34 @@ SplitCommit SplitCheckedCommit(std::string_view bytes) {
   TakeCommitHead(in, commit.head).value();
   commit.mutations = {.count = in.Varint(), .bytes = in.rest()};
   return commit;
+}
+
+void PutSum(std::string& details, std::int64_t sum) {
+  const auto bits = static_cast<std::uint64_t>(sum);
+  PutVarint(details, sum < 0 ? ~(bits << 1) : bits << 1);
+}
+
+std::vector<std::int64_t> DecodeSums(std::string_view details) {
+  std::vector<std::int64_t> sums;
+  for (Decoder in(details); in.ok() && !in.done();) {
+    const std::uint64_t bits = in.Varint();
+    sums.push_back(static_cast<std::int64_t>(bits % 2 == 1 ? ~(bits >> 1) : bits >> 1));
+  }
+  return sums;
+}
+
+std::string EncodeRefusedKey(std::string_view key) {
+  std::string details;
+  PutVarint(details, key.size());
+  return details.append(key.substr(0, kRefusedKeyBytesMax));
+}
+
+std::string DecodeRefusedKey(std::string_view details) {
+  Decoder in(details);
+  const std::uint64_t bytes = std::min<std::uint64_t>(in.Varint(), kKeyBytesMax);
+  std::string key(in.rest());
+  key.resize(bytes);
+  return key;
 }
 
 std::string Encode(const KeyspaceCommand& command) {

@@ -36,12 +36,16 @@ struct ReadCheck {
 struct Mutation {
   enum class Kind : std::uint8_t { kPut = 0, kDelete = 1, kAdd = 2, kAppend = 3 };
   enum class Expiry : std::uint8_t { kOfKeyspace = 0, kNever = 1, kAfter = 2, kAt = 3 };
+  // An unchecked add takes any value but a bare integer for 0, and wraps around. The others need
+  // kClusterLevel. If one add of a commit is checked, all are.
+  enum class AddMode : std::uint8_t { kUnchecked = 0, kChecked = 1, kReturnsSum = 2 };
 
   Kind kind = Kind::kPut;
-  Span span{};                          // Only a delete may have a range.
-  std::string_view value{};             // kAdd: decimal text.
-  Expiry expiry = Expiry::kOfKeyspace;  // Only a put may have kAt.
-  std::chrono::milliseconds time{0};    // Positive for kAfter and kAt.
+  Span span{};                             // Only a delete may have a range.
+  std::string_view value{};                // kAdd: decimal text.
+  Expiry expiry = Expiry::kOfKeyspace;     // Only a put may have kAt.
+  std::chrono::milliseconds time{0};       // Positive for kAfter and kAt.
+  AddMode add_mode = AddMode::kUnchecked;  // For kAdd.
 
   friend bool operator==(const Mutation&, const Mutation&) = default;
 };
@@ -84,6 +88,16 @@ std::optional<Mutation> TakeMutation(Decoder& in);
 std::string Encode(const SplitCommit& commit);
 // Decodes no mutation. Requires CheckDatabaseCommand to have passed.
 SplitCommit SplitCheckedCommit(std::string_view bytes);
+
+// The details of a commit's outcome. With kApplied, they are the sums that it has asked for,
+// encoded like the packed field CommitResponse.sums. After a failed add, they are the start of its
+// key.
+void PutSum(std::string& details, std::int64_t sum);
+std::vector<std::int64_t> DecodeSums(std::string_view details);
+inline constexpr std::size_t kRefusedKeyBytesMax = 64;  // Part of the format.
+std::string EncodeRefusedKey(std::string_view key);
+// Returns a key of the same length. Only its first kRefusedKeyBytesMax bytes are the same.
+std::string DecodeRefusedKey(std::string_view details);
 
 struct KeyspaceCommand {
   enum class Kind : std::uint8_t {

@@ -62,6 +62,9 @@ void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {
     return Reject(*error);
   }
   response_.set_revision(outcome.revision);
+  for (const std::int64_t sum : DecodeSums(outcome.details)) {
+    response_.add_sums(sum);
+  }
   call.End({});
 }
 

@@ -51,8 +51,13 @@ Access::Denial AuthorizeCommit(const AccessQuery& query, const v1::CommitRequest
     denial = FirstOf(denial, MayReadSpans(query, reads.checks()));
   }
   const auto check = [&](const v1::Mutation& mutation) {
-    denial = FirstOf(denial, MayAccess(query.access(), etcd::Permission::Kind::kWrite,
-                                       mutation.keyspace().name(), SpanOf(mutation)));
+    const auto may = [&](etcd::Permission::Kind kind) {
+      return MayAccess(query.access(), kind, mutation.keyspace().name(), SpanOf(mutation));
+    };
+    denial = FirstOf(denial, may(etcd::Permission::Kind::kWrite));
+    if (mutation.add().return_sum()) {
+      denial = FirstOf(denial, may(etcd::Permission::Kind::kRead));
+    }
     return denial == Access::Denial::kNone;
   };
   // Validate refuses a list with a malformed mutation, so it does not matter what follows that.
@@ -127,7 +132,8 @@ std::span<const Method> DatabaseService::Methods() {
        .list_limit = ReadListLimit},
       {.path = kCommitPath,
        .rule = ByRequest<AuthorizeCommit>(
-           "read access to each check and write access to each mutation", AuthFreshness::kLog),
+           "read access to each check and each sum, and write access to each mutation",
+           AuthFreshness::kLog),
        .handler = DatabaseHandler<CommitCall, v1::CommitRequest, v1::CommitResponse>(),
        .group = RequestGroup::kWrite,
        .list_limit = CommitListLimit},

@@ -40,6 +40,8 @@ Mutation CheckMutation(const v1::Mutation& message, std::size_t value_bytes_max,
   Mutation mutation{.kind = Mutation::Kind::kDelete, .span = checker.CheckSpan(message, owned)};
   if (message.has_add()) {
     mutation.kind = Mutation::Kind::kAdd;
+    mutation.add_mode =
+        message.add().return_sum() ? Mutation::AddMode::kReturnsSum : Mutation::AddMode::kChecked;
     mutation.value = owned.emplace_front(std::to_string(message.add().delta()));
   } else if (message.has_put() || message.has_append()) {
     mutation.kind = message.has_put() ? Mutation::Kind::kPut : Mutation::Kind::kAppend;
@@ -56,7 +58,8 @@ Mutation CheckMutation(const v1::Mutation& message, std::size_t value_bytes_max,
 
 CommitWork WorkOf(const v1::Mutation& mutation) {
   return {.appends = mutation.has_append() ? 1U : 0U,
-          .range_deletes = mutation.has_delete_range() ? 1U : 0U};
+          .range_deletes = mutation.has_delete_range() ? 1U : 0U,
+          .sums = mutation.add().return_sum() ? 1U : 0U};
 }
 
 RpcError TooManyInCommit(std::uint64_t count_max, const char* items) {
@@ -72,6 +75,9 @@ std::optional<RpcError> CheckWork(const CommitWork& work) {
     return OverLimit(Limit::kCheckedKeys,
                      "the commit checks more than " + std::to_string(kCheckedKeysMax) +
                          " keys; read fewer, or use a snapshot if the transaction writes nothing");
+  }
+  if (work.sums > kCommitSumsMax) {
+    return TooManyInCommit(kCommitSumsMax, " adds with return_sum");
   }
   return work.appends > kCommitAppendsMax
              ? TooManyInCommit(kCommitAppendsMax, " appends")
@@ -115,6 +121,7 @@ class DeferredMutations {
       std::forward_list<std::string> owned;
       PutMutation(bytes_, CheckMutation(message, value_bytes_max, checker, owned));
       work_ = work_.Plus(WorkOf(message));
+      has_add_ = has_add_ || message.has_add();
       if (const std::optional<RpcError> excess =
               keyspaces_.size() > DatabaseWriter::kKeyspacesMax
                   ? TooManyInCommit(DatabaseWriter::kKeyspacesMax, " keyspaces")
@@ -124,6 +131,7 @@ class DeferredMutations {
     }
   }
   EncodedMutations encoded() const { return {.count = count_, .bytes = bytes_}; }
+  bool has_add() const { return has_add_; }
 
  private:
   // The checker keeps a view of the first name that it sees for a number.
@@ -136,6 +144,7 @@ class DeferredMutations {
   std::string bytes_;
   std::uint64_t count_ = 0;
   CommitWork work_;
+  bool has_add_ = false;
   std::map<std::uint32_t, v1::KeyspaceId> keyspaces_;
 };
 
@@ -251,10 +260,12 @@ WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
     return *checker.error();
   }
   commit.keyspaces = checker.TakeKeyspaces();
-  ValidatedWrite write{.kind = Command::Kind::kCommit,
-                       .operations = deferred.encoded().count == 0
-                                         ? Encode(commit)
-                                         : Encode(SplitCommit{commit, deferred.encoded()})};
+  ValidatedWrite write{
+      .kind = Command::Kind::kCommit,
+      .operations = deferred.encoded().count == 0 ? Encode(commit)
+                                                  : Encode(SplitCommit{commit, deferred.encoded()}),
+      .has_add = deferred.has_add() ||
+                 std::ranges::contains(commit.mutations, Mutation::Kind::kAdd, &Mutation::kind)};
   if (const std::size_t bytes_max = CommitBytesMax(count, limits);
       write.operations.size() > bytes_max) {
     return OverLimit(Limit::kWriteSize, "commit of " + std::to_string(write.operations.size()) +

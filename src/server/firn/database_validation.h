@@ -25,22 +25,25 @@ inline constexpr std::uint64_t kCheckedKeysMax = 100'000;
 // applies the commit, and keeps a range delete in memory until compactions retire it.
 inline constexpr std::uint64_t kCommitAppendsMax = 100'000;
 inline constexpr std::uint64_t kCommitRangeDeletesMax = 30'000;
+// A session keeps the sums of each of its results.
+inline constexpr std::uint64_t kCommitSumsMax = 1'024;
 
-// What those three limits count. It leaves out the mutations of a deferred list.
+// What those four limits count. It leaves out the mutations of a deferred list.
 struct CommitWork {
   static CommitWork Of(const v1::CommitRequest& request);
   CommitWork Plus(const CommitWork& other) const {
     return {checked_keys + other.checked_keys, appends + other.appends,
-            range_deletes + other.range_deletes};
+            range_deletes + other.range_deletes, sums + other.sums};
   }
   bool is_within_limits() const {
     return checked_keys <= kCheckedKeysMax && appends <= kCommitAppendsMax &&
-           range_deletes <= kCommitRangeDeletesMax;
+           range_deletes <= kCommitRangeDeletesMax && sums <= kCommitSumsMax;
   }
 
   std::uint64_t checked_keys = 0;
   std::uint64_t appends = 0;
   std::uint64_t range_deletes = 0;
+  std::uint64_t sums = 0;
 };
 
 // In an Exchange, the request ID is the call's.

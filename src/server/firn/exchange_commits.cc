@@ -64,6 +64,7 @@ ValidatedWrite ExchangeCommits::PrepareAll() {
         write && with_it.is_within_limits() &&
         list.operations.size() + write->operations.size() <= service_.limits.batch_bytes_max;
     work = is_listed ? with_it : work;
+    list.has_add = list.has_add || (is_listed && write->has_add);
     AppendListedCommit(list.operations, is_listed ? write->operations : std::string_view());
   }
   return list;
@@ -94,7 +95,8 @@ void ExchangeCommits::OnOutcome(CallContext& call, const Outcome& outcome) {
     codes_.push_back(status.code);
     if (status.ok()) {
       AppendField(call.encoded_fields(),
-                  Nested<2>(Varint<1>{index}, Nested<2>(Varint<1>{own.revision})));
+                  Nested<2>(Varint<1>{index},
+                            Nested<2>(Varint<1>{own.revision}, wire::Bytes<2>{own.details})));
     } else {
       v1::Failure failure = FailureOf(status);
       const bool has_id = request_.has_fence() || request_.request_id().session() != 0;

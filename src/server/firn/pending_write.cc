@@ -7,6 +7,7 @@
 #include "db/engine.h"
 #include "replica/state/session_key.h"
 #include "replica/types/held_reply.h"
+#include "server/firn/unchecked_adds.h"
 #include "server/member/replica_failure.h"
 
 namespace firn::server {
@@ -16,6 +17,11 @@ void PendingWrite::Submit(const KeyService& service, CallContext& call, WriteOrE
   if (const auto* error = std::get_if<RpcError>(&write)) {
     return call.End(StatusOf(*error));
   }
+  if (auto& valid = std::get<ValidatedWrite>(write);
+      std::exchange(valid.has_add, false) && service.replica.cluster_level() < kClusterLevel) {
+    write_ = std::move(valid);
+    return SubmitBelowLevel(service, call, is_fence);
+  }
   service_ = &service;
   call_ = &call;
   write_ = std::get<ValidatedWrite>(std::move(write));
@@ -23,6 +29,25 @@ void PendingWrite::Submit(const KeyService& service, CallContext& call, WriteOrE
   const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
   const bool may_forward = call.Metadata("firn-forward") != "no";
   service.replica.Submit(write_.AsCommand(author), may_forward, *this);
+}
+
+// The read also shows whether the level has risen meanwhile.
+void PendingWrite::SubmitBelowLevel(const KeyService& service, CallContext& call, bool is_fence) {
+  service.replica.Read([this, &service, &call, is_fence](CommandStatus status) {
+    service.workers.Submit([this, &service, &call, is_fence, status] {
+      if (status != CommandStatus::kDone) {
+        return call.End(StatusOfFailure(status, RequestKind::kRead, service.replica));
+      }
+      if (service.replica.cluster_level() < kClusterLevel) {
+        if (const std::optional<RpcError> refusal = MakeAddsUnchecked(write_, service.replica)) {
+          return call.End(StatusOf(*refusal));
+        }
+      }
+      call.Post([this, &service, &call, is_fence] {
+        Submit(service, call, std::move(write_), is_fence);
+      });
+    });
+  });
 }
 
 void PendingWrite::Reject(RpcError error) {

@@ -23,6 +23,8 @@ class PendingWrite : private CommandWaiter {
 
  private:
   virtual void OnOutcome(CallContext& call, const Outcome& outcome) = 0;
+  // For a write with an add, while the level may be too low for checked ones.
+  void SubmitBelowLevel(const KeyService& service, CallContext& call, bool is_fence);
   void OnReply(const CommandReply& reply) final;
   void RefuseIfSessionIsOpen();
 

@@ -22,6 +22,7 @@ struct ValidatedWrite {
   RequestTag tag{};
   Condition condition{};
   std::string operations{};
+  bool has_add = false;
 
   // The result points into this object and the author's name.
   Command AsCommand(const Author& author) const {

@@ -3,5 +3,5 @@
 firn_part(member
   SOURCES replica_failure.cc rpc_error.cc shared_key_mark.cc
     snapshot_registry.cc status_watch.cc
-  USES cluster_member replica db replica_types wal rpc net limits env base
+  USES cluster_member replica db replica_types wal rpc net limits env format base
   LINKS firn_messages PRECOMPILED rpc)

@@ -10,6 +10,8 @@
 #include "base/descriptor_shortage.h"
 #include "base/printable.h"
 #include "env/descriptor_table.h"
+#include "format/addition.h"
+#include "replica/types/database_commands.h"
 
 namespace firn::server {
 namespace {
@@ -290,6 +292,16 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
                       .text =
                           "the commit was left out of its call; nothing was written: send it as "
                           "the only commit of a call, with a new request ID"};
+    case Outcome::Code::kNotAnInteger:
+    case Outcome::Code::kSumOverflows: {
+      const std::string key = DecodeRefusedKey(outcome.details);
+      const bool overflows = outcome.code == Outcome::Code::kSumOverflows;
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .cause = Cause::kInvalidAdd,
+                      .effect = Effect::kNeverApplied,
+                      .reason = Reason::REFUSED,
+                      .text = (overflows ? SumOverflows(key) : NotAnInteger(key)).context};
+    }
     case Outcome::Code::kListed:
       return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
                       .cause = Cause::kIdOfOtherCommits,
