@@ -4,11 +4,13 @@ package firn_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -37,6 +39,30 @@ func TestKeyspacesAreCreatedListedAndDropped(t *testing.T) {
 	wantError(t, errorOf(openKeyspace(t, db, "orders").Get(ctx, "")), firn.ErrNotFound)
 	wantError(t, errorOf(db.Get(ctx, "")), firn.ErrNoKeyspace)
 	wantError(t, db.Put(ctx, "key", nil), firn.ErrNoKeyspace)
+}
+
+func TestConcurrentIncrementsGetDistinctSums(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), firntest.Open(t)
+	must(t, db.Put(ctx, "count", []byte(" +100\n")))
+	must(t, db.Put(ctx, "record", []byte("{}")))
+	sums := make([]int64, 200)
+	var callers sync.WaitGroup
+	for i := range sums {
+		callers.Go(func() {
+			refusal, _ := errors.AsType[*firn.Error](db.Add(ctx, "record", 1))
+			if !errors.Is(refusal, firn.ErrInvalid) || refusal.Cause != "CAUSE_INVALID_ADD" {
+				t.Errorf("an add to a record has returned %v", refusal)
+			}
+			sums[i], _ = db.Increment(ctx, "count", 1)
+		})
+	}
+	callers.Wait()
+	slices.Sort(sums)
+	if sums[0] != 101 || sums[199] != 300 || len(slices.Compact(sums)) != 200 {
+		t.Errorf("the sums are %v", sums)
+	}
+	wantValue(t, db.Keyspace, "record", "{}")
 }
 
 func TestKeysExpireAsTheirWriteOrKeyspaceSays(t *testing.T) {

@@ -116,11 +116,29 @@ func (k *Keyspace) DeleteRange(ctx context.Context, keys Range) error {
 	return k.client.commit(ctx, commitOf(deleteRangeMutation(k.id, keys)))
 }
 
-// Add adds to a counter without reading it, so concurrent adds never conflict. A counter is stored
-// as decimal text, and wraps around. A missing key or any other value counts as 0. The expiry applies
-// only if the key is missing.
+// Add adds to a counter, which is a 64-bit integer in decimal text, perhaps with a + or with white
+// space around it. A missing key counts as 0, and only then does the expiry apply. If the value is
+// anything else, or the sum would overflow, Add fails with [ErrInvalid] and changes nothing. A batch
+// or a transaction then fails as a whole. Concurrent adds never conflict.
 func (k *Keyspace) Add(ctx context.Context, key string, delta int64, expiry ...Expiry) error {
 	return k.client.commit(ctx, commitOf(addMutation(k.id, key, delta, expiry)))
+}
+
+// Increment is like [Keyspace.Add], and returns the sum. The user needs read access to the key. It
+// fails with [errors.ErrUnsupported] while the cluster has a member of release 0.6.0.
+func (k *Keyspace) Increment(ctx context.Context, key string, delta int64, expiry ...Expiry) (int64, error) {
+	increment := addMutation(k.id, key, delta, expiry)
+	increment.GetAdd().ReturnSum = true
+	sums, err := k.client.commitForSums(ctx, commitOf(increment))
+	if details, hasDetails := errors.AsType[*Error](err); hasDetails && details.kind == errors.ErrUnsupported {
+		return 0, &Error{Cause: details.Cause, kind: details.kind, message: details.message +
+			"; until every member is upgraded, replace the increment by an add and a get in a transaction"}
+	} else if err != nil {
+		return 0, err
+	} else if len(sums) != 1 {
+		return 0, malformedError("the increment was applied, but its sum is missing")
+	}
+	return sums[0], nil
 }
 
 // Append extends the key's value without reading it. The expiry applies only if the key is missing.

@@ -7,6 +7,7 @@ package firn_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -67,13 +68,31 @@ func (w modelWriter) DeleteRange(keys firn.Range) {
 
 var numberPattern = regexp.MustCompile(`^-?\d+$`)
 
+// A model has a value here once an add has failed.
+var refusal = place{space: -1}
+
 func (w modelWriter) Add(key string, delta int64, _ ...firn.Expiry) {
-	if value := w.model[place{w.space, key}]; numberPattern.Match(value) {
-		if number, _ := new(big.Int).SetString(string(value), 10); number.IsInt64() {
-			delta += number.Int64()
-		}
+	number, isValid := new(big.Int), true
+	if value := w.model[place{w.space, key}]; value != nil {
+		_, isValid = number.SetString(string(bytes.TrimSpace(value)), 10)
 	}
-	w.Put(key, strconv.AppendInt(nil, delta, 10))
+	if isValid && number.IsInt64() && number.Add(number, big.NewInt(delta)).IsInt64() {
+		w.Put(key, []byte(number.String()))
+	} else {
+		w.model[refusal] = []byte(key)
+	}
+}
+
+// after returns the model after a commit of the writes, and the error that the commit must have.
+func (m model) after(writes ...modelWrite) (model, error) {
+	changed := maps.Clone(m)
+	for _, write := range writes {
+		write.apply(modelWriter{changed, write.space})
+	}
+	if changed[refusal] != nil {
+		return m, firn.ErrInvalid
+	}
+	return changed, nil
 }
 
 func (w modelWriter) Append(key string, suffix []byte, _ ...firn.Expiry) {
@@ -84,6 +103,10 @@ func (w modelWriter) Append(key string, suffix []byte, _ ...firn.Expiry) {
 type directWriter struct {
 	t *testing.T
 	k *firn.Keyspace
+	// An add must leave this model, or else fail with err.
+	after model
+	space int
+	err   error
 }
 
 func (w directWriter) Put(key string, value []byte, _ ...firn.Expiry) {
@@ -92,7 +115,11 @@ func (w directWriter) Put(key string, value []byte, _ ...firn.Expiry) {
 func (w directWriter) Delete(key string)           { must(w.t, w.k.Delete(w.t.Context(), key)) }
 func (w directWriter) DeleteRange(keys firn.Range) { must(w.t, w.k.DeleteRange(w.t.Context(), keys)) }
 func (w directWriter) Add(key string, delta int64, _ ...firn.Expiry) {
-	must(w.t, w.k.Add(w.t.Context(), key, delta))
+	sum, err := w.k.Increment(w.t.Context(), key, delta)
+	want := string(w.after[place{w.space, key}])
+	if !errors.Is(err, w.err) || (err == nil && strconv.FormatInt(sum, 10) != want) {
+		w.t.Fatalf("Increment(%q, %d) is %d and %v, want %.20q and %v", key, delta, sum, err, want, w.err)
+	}
 }
 func (w directWriter) Append(key string, suffix []byte, _ ...firn.Expiry) {
 	must(w.t, w.k.Append(w.t.Context(), key, suffix))
@@ -104,6 +131,7 @@ type modelTest struct {
 	spaces    []*firn.Keyspace
 	stored    model
 	conflicts int
+	refusals  int
 }
 
 func oneOf[T any](m *modelTest, choices ...T) T { return choices[m.random.IntN(len(choices))] }
@@ -218,12 +246,21 @@ func keysAndValues(entries []firn.Entry) (pairs [][2]string) {
 
 func (m *modelTest) runBatch() {
 	batch := m.spaces[0].NewBatch()
-	for range m.random.IntN(12) {
-		write := m.anyWrite()
-		write.apply(batch.In(m.spaces[write.space]))
-		write.apply(modelWriter{m.stored, write.space})
+	writes := make([]modelWrite, m.random.IntN(12))
+	for i := range writes {
+		writes[i] = m.anyWrite()
+		writes[i].apply(batch.In(m.spaces[writes[i].space]))
 	}
-	must(m.T, batch.Commit(m.Context()))
+	m.checkCommit(batch.Commit(m.Context()), writes)
+}
+
+func (m *modelTest) checkCommit(err error, writes []modelWrite) {
+	var want error
+	if m.stored, want = m.stored.after(writes...); !errors.Is(err, want) {
+		m.Fatalf("the commit has returned %v, want %v", err, want)
+	} else if err != nil {
+		m.refusals++
+	}
 }
 
 // runTransaction lets another writer change one key after the transaction has begun.
@@ -232,7 +269,7 @@ func (m *modelTest) runTransaction() {
 	must(m.T, err)
 	defer tx.Rollback()
 	seen, changed := maps.Clone(m.stored), place{m.anySpace(), oneOf(m, modelKeys...)}
-	for _, w := range []writer{directWriter{m.T, m.spaces[changed.space]}, modelWriter{m.stored, changed.space}} {
+	for _, w := range []writer{directWriter{t: m.T, k: m.spaces[changed.space]}, modelWriter{m.stored, changed.space}} {
 		if value := seen[changed]; len(value) > 1 {
 			w.Delete(changed.key)
 		} else {
@@ -248,6 +285,10 @@ func (m *modelTest) runTransaction() {
 			write.apply(tx.In(m.spaces[write.space]))
 			write.apply(modelWriter{seen, write.space})
 			writes = append(writes, write)
+			if key := seen[refusal]; key != nil {
+				wantError(m.T, errorOf(tx.In(m.spaces[write.space]).Get(m.Context(), string(key))), firn.ErrInvalid)
+				return
+			}
 			continue
 		}
 		space := m.anySpace()
@@ -264,10 +305,7 @@ func (m *modelTest) runTransaction() {
 		wantError(m.T, err, firn.ErrConflict)
 		m.conflicts++
 	} else {
-		must(m.T, err)
-		for _, write := range writes {
-			write.apply(modelWriter{m.stored, write.space})
-		}
+		m.checkCommit(err, writes)
 	}
 }
 
@@ -285,6 +323,9 @@ func (m *modelTest) checkChanges(db *firn.DB) {
 		case firn.ChangeDeleteRange:
 			w.DeleteRange(change.Range)
 		case firn.ChangeAdd:
+			if value := copied[place{w.space, change.Key}]; value != nil && !numberPattern.Match(value) {
+				m.Fatalf("a follower has to add to %.20q", value)
+			}
 			w.Add(change.Key, change.Delta)
 		case firn.ChangeAppend:
 			w.Append(change.Key, change.Value)
@@ -313,8 +354,8 @@ func TestDatabaseBehavesLikeSortedMaps(t *testing.T) {
 				earlier := maps.Clone(m.stored)
 				for range 10 {
 					write, space := m.anyWrite(), m.anySpace()
-					write.apply(directWriter{t, m.spaces[write.space]})
-					write.apply(modelWriter{m.stored, write.space})
+					m.stored, err = m.stored.after(write)
+					write.apply(directWriter{t, m.spaces[write.space], m.stored, write.space, err})
 					m.runBatch()
 					m.runTransaction()
 					m.checkRead(m.spaces[space], m.stored, space)
@@ -323,8 +364,8 @@ func TestDatabaseBehavesLikeSortedMaps(t *testing.T) {
 				must(t, snapshot.Close())
 			}
 			m.checkChanges(db)
-			if m.conflicts < 10 {
-				t.Errorf("only %d transactions have conflicted", m.conflicts)
+			if m.conflicts < 10 || m.refusals < 10 {
+				t.Errorf("only %d commits have conflicted, and %d were refused", m.conflicts, m.refusals)
 			}
 		})
 	}

@@ -129,11 +129,16 @@ func commitOf(mutations ...*pb.Mutation) *pb.CommitRequest {
 }
 
 func (c *client) commit(ctx context.Context, request *pb.CommitRequest) error {
+	_, err := c.commitForSums(ctx, request)
+	return err
+}
+
+func (c *client) commitForSums(ctx context.Context, request *pb.CommitRequest) ([]int64, error) {
 	const framingBytes = 48
 	size := framingBytes * len(request.ReleaseSnapshots)
 	for _, m := range request.Mutations {
 		if err := checkExpiry(m); err != nil {
-			return err
+			return nil, err
 		}
 		key, value := keyAndValue(m)
 		size += framingBytes + len(m.Keyspace.Name) + len(key) + len(value)
@@ -143,5 +148,5 @@ func (c *client) commit(ctx context.Context, request *pb.CommitRequest) error {
 			size += spanBytes(check.Span)
 		}
 	}
-	return c.write(ctx, request, size)
+	return c.writeForSums(ctx, request, size)
 }

@@ -23,8 +23,9 @@ type ownWrite struct {
 	isBlind  bool      // The result does not depend on the stored value.
 }
 
-// applyTo takes and returns an entry whose value is nil if the key is missing.
-func (w *ownWrite) applyTo(stored Entry, in *view) Entry {
+// applyTo takes and returns an entry whose value is nil if the key is missing. An add fails as it
+// would in the commit, unless the values are not known.
+func (w *ownWrite) applyTo(stored Entry, in *view, isKeysOnly bool) (Entry, error) {
 	entry := Entry{Key: stored.Key}
 	if !w.isBlind {
 		entry.Value, entry.Expires = bytes.Clone(stored.Value), stored.Expires
@@ -41,12 +42,16 @@ func (w *ownWrite) applyTo(stored Entry, in *view) Entry {
 		case *pb.Mutation_Put_:
 			entry.Value = present(bytes.Clone(operation.Put.Value))
 		case *pb.Mutation_Add_:
-			entry.Value = strconv.AppendInt(nil, counterIn(entry.Value)+operation.Add.Delta, 10)
+			sum, err := sumOf(entry, operation.Add.Delta)
+			if err != nil && !isKeysOnly {
+				return Entry{}, err
+			}
+			entry.Value = strconv.AppendInt(nil, sum, 10)
 		case *pb.Mutation_Append_:
 			entry.Value = present(append(entry.Value, operation.Append.Value...))
 		}
 	}
-	return entry
+	return entry, nil
 }
 
 // expiryOf returns when a key expires that the mutation creates, if it were committed in this state.
@@ -65,13 +70,21 @@ func (v *view) expiryOf(m *pb.Mutation) time.Time {
 	return timeOf(nowMs + min(lifetimeMs, 1<<62))
 }
 
-// counterIn follows the cluster, for which a plus sign or an overflow makes the text no number.
-func counterIn(value []byte) int64 {
-	number, err := strconv.ParseInt(string(value), 10, 64)
-	if err != nil || value[0] == '+' {
-		return 0
+// sumOf decides an add as the cluster does (src/format/addition.cc).
+func sumOf(entry Entry, delta int64) (int64, error) {
+	if entry.Value == nil {
+		return delta, nil
 	}
-	return number
+	number, err := strconv.ParseInt(string(bytes.Trim(entry.Value, " \t\n\v\f\r")), 10, 64)
+	reason := "its value is not a 64-bit decimal integer: check the key, or put an integer first"
+	if sum := number + delta; err == nil && (sum > number) == (delta > 0) {
+		return sum, nil
+	} else if err == nil {
+		reason = "the sum would overflow 64 bits: put a number closer to 0 first"
+	}
+	refusal := errorf(ErrInvalid, "cannot add to key %.64q: %s", entry.Key, reason)
+	refusal.Cause = pb.Cause_CAUSE_INVALID_ADD.String()
+	return 0, refusal
 }
 
 type ownWrites struct {

@@ -43,6 +43,7 @@ type operation struct {
 
 	// The queue's mutex guards these until done is closed.
 	response *pb.ReadResponse
+	sums     []int64 // Of a commit.
 	err      error
 	flight   *flight
 	id       writeID // Its session is 0 until a write is sent.

@@ -69,7 +69,7 @@ func (db *DB) Settle(ctx context.Context, writeID string) (Outcome, error) {
 		return outcome, nil
 	}
 	if err == nil {
-		err = results.at(max(id.index, 0))
+		_, err = results.at(max(id.index, 0))
 	} else if asFailure(err) == nil && err != errForgotten {
 		unknown := errorf(ErrUnknownOutcome, "cannot settle write %v yet: %s", id, reasonOf(err))
 		unknown.WriteID, unknown.also = writeID, contextError(ctx)

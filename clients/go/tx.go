@@ -127,8 +127,11 @@ func (tx *Tx) multiGet(ctx context.Context, keys []string) ([]Entry, error) {
 		tx.keep(used, entry)
 	}
 	for i, write := range writes {
-		if write != nil {
-			entries[i] = write.applyTo(entries[i], tx.view)
+		if write == nil {
+			continue
+		}
+		if entries[i], err = write.applyTo(entries[i], tx.view, false); err != nil {
+			return nil, err
 		}
 	}
 	return entries, nil
@@ -192,6 +195,7 @@ func (tx *Tx) Delete(key string) { tx.add(deleteMutation(tx.keyspace, key)) }
 func (tx *Tx) DeleteRange(keys Range) { tx.add(deleteRangeMutation(tx.keyspace, keys)) }
 
 // Add is like [Keyspace.Add]. It causes no conflict, unless the transaction also reads the key.
+// Such a read fails if the add would.
 func (tx *Tx) Add(key string, delta int64, expiry ...Expiry) {
 	tx.add(addMutation(tx.keyspace, key, delta, expiry))
 }

@@ -45,11 +45,7 @@ func (s *txScan) merge(ctx context.Context, part Range) bool {
 	rest := part
 	for entry, err := range tx.view.scan(ctx, tx.keyspace, part, settings) {
 		if err != nil {
-			tx.mu.Lock()
-			tx.scanErr = cmp.Or(tx.scanErr, err)
-			tx.mu.Unlock()
-			s.yield(Entry{}, err)
-			return false
+			return s.fail(err)
 		}
 		var passed Range // The keys between this stored one and the last.
 		if settings.isReverse {
@@ -61,12 +57,7 @@ func (s *txScan) merge(ctx context.Context, part Range) bool {
 			return false
 		}
 		s.visitThrough(entry.Key, 1)
-		if write := s.writes.find(entry.Key); write != nil {
-			if entry = write.applyTo(entry, s.tx.view); entry.Value == nil {
-				continue
-			}
-		}
-		if !s.emit(entry) {
+		if !s.emit(entry, s.writes.find(entry.Key)) {
 			return false
 		}
 	}
@@ -101,7 +92,7 @@ func (s *txScan) emitOwn(keys Range) bool {
 			return true
 		}
 		s.visitThrough(key, 0)
-		if entry := write.applyTo(Entry{Key: key}, s.tx.view); entry.Value != nil && !s.emit(entry) {
+		if !s.emit(Entry{Key: key}, write) {
 			return false
 		}
 		if s.settings.isReverse {
@@ -112,7 +103,24 @@ func (s *txScan) emitOwn(keys Range) bool {
 	}
 }
 
-func (s *txScan) emit(entry Entry) bool {
+func (s *txScan) fail(err error) bool {
+	s.tx.mu.Lock()
+	s.tx.scanErr = cmp.Or(s.tx.scanErr, err)
+	s.tx.mu.Unlock()
+	s.yield(Entry{}, err)
+	return false
+}
+
+// emit first applies the transaction's write to the entry, unless that is nil.
+func (s *txScan) emit(entry Entry, write *ownWrite) bool {
+	if write != nil {
+		var err error
+		if entry, err = write.applyTo(entry, s.tx.view, s.settings.isKeysOnly); err != nil {
+			return s.fail(err)
+		} else if entry.Value == nil {
+			return true
+		}
+	}
 	if s.settings.isKeysOnly {
 		entry.Value = nil
 	}

@@ -21,8 +21,14 @@ import (
 
 // write sends a CommitRequest or a KeyspaceRequest without an ID, which the caller no longer changes.
 func (c *client) write(ctx context.Context, request proto.Message, bytes int) error {
+	_, err := c.writeForSums(ctx, request, bytes)
+	return err
+}
+
+// writeForSums also returns the sums that a commit has asked for.
+func (c *client) writeForSums(ctx context.Context, request proto.Message, bytes int) (sums []int64, err error) {
 	if err := c.checkWritable(); err != nil {
-		return err
+		return nil, err
 	}
 	commit, isCommit := request.(*pb.CommitRequest)
 	start := history{places: c.heldWrites}
@@ -32,17 +38,27 @@ func (c *client) write(ctx context.Context, request proto.Message, bytes int) er
 	if commit.GetHoldId() != 0 { // The others may be waiting for this commit.
 		start.places = nil
 	}
-	return c.retryFrom(ctx, c.url.timeout, start, func(ctx context.Context, h *history) error {
+	err = c.retryFrom(ctx, c.url.timeout, start, func(ctx context.Context, h *history) error {
 		if err := c.unsettled.wait(ctx, h); err != nil {
 			return err
 		}
 		op := &operation{request: request, bytes: bytes, timeouts: h.timeouts}
-		return c.queue.run(ctx, op, h.goesAlone || !isCommit)
+		err := c.queue.run(ctx, op, h.goesAlone || !isCommit)
+		if err == nil {
+			sums = op.sums
+		}
+		return err
 	})
+	return sums, err
 }
 
-// A verdict has a result for each write of a request. Nil means applied.
-type verdict []error
+// A verdict has a result for each write of a request.
+type verdict []writeResult
+
+type writeResult struct {
+	sums []int64
+	err  error // Nil means applied.
+}
 
 func (c *client) sendWrites(f *flight) {
 	a, err := c.prepare(f.ctx, false)
@@ -84,7 +100,7 @@ func (c *client) sendWrites(f *flight) {
 	for i, op := range f.operations {
 		result := err
 		if err == nil {
-			result = results.at(i)
+			op.sums, result = results.at(i)
 		}
 		outcome := outcomeOf(result)
 		if outcome == Forgotten {
@@ -96,11 +112,11 @@ func (c *client) sendWrites(f *flight) {
 	}
 }
 
-func (v verdict) at(index int) error {
+func (v verdict) at(index int) ([]int64, error) {
 	if index >= len(v) {
-		return malformedError("a commit has no outcome")
+		return nil, malformedError("a commit has no outcome")
 	}
-	return v[index]
+	return v[index].sums, v[index].err
 }
 
 // outcomeOf relies on this rule: a flight ends with a failure only if that has applied nothing.
@@ -145,8 +161,13 @@ func (c *client) attemptWrites(ctx context.Context, a attempt, id writeID) (verd
 }
 
 func (c *client) receiveVerdict(ctx context.Context, a attempt) (verdict, error) {
+	if a.method == pb.DatabaseService_Commit_FullMethodName {
+		var response pb.CommitResponse
+		err := c.invoke(ctx, a, &response)
+		return verdict{{sums: response.Sums}}, err
+	}
 	if !a.isStream {
-		return verdict{nil}, c.invoke(ctx, a, &emptypb.Empty{})
+		return verdict{{}}, c.invoke(ctx, a, &emptypb.Empty{})
 	}
 	k, err := c.start(ctx, a)
 	if err != nil {
@@ -172,8 +193,9 @@ func (c *client) receiveVerdict(ctx context.Context, a attempt) (verdict, error)
 		if i >= len(results) || isSeen[i] || outcome.Result == nil {
 			return nil, failureOfOutcome(address, nil)
 		}
-		if isSeen[i] = true; outcome.GetResponse() == nil {
-			results[i] = failureOfOutcome(address, outcome.GetFailure())
+		isSeen[i], results[i].sums = true, outcome.GetResponse().GetSums()
+		if outcome.GetResponse() == nil {
+			results[i].err = failureOfOutcome(address, outcome.GetFailure())
 		}
 	}
 	return results, nil

@@ -1460,8 +1460,10 @@ func (*CommitRequest_RequestId) isCommitRequest_Retries() {}
 func (*CommitRequest_MayApplyTwice) isCommitRequest_Retries() {}
 
 type CommitResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // The last mutation's revision, or the current one if there is none.
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // The last mutation's revision, or the current one if there is none.
+	// One for each add with `return_sum`, in order. A repeated request gets the same ones.
+	Sums          []int64 `protobuf:"zigzag64,2,rep,packed,name=sums,proto3" json:"sums,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1501,6 +1503,13 @@ func (x *CommitResponse) GetRevision() uint64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *CommitResponse) GetSums() []int64 {
+	if x != nil {
+		return x.Sums
+	}
+	return nil
 }
 
 // A client stores only a revision, and can continue on any member. To keep a copy of some keys, it
@@ -1648,7 +1657,9 @@ type Change struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // Each change has its own.
 	// A put has expires_at_ms or never_expires. An add or append has expire_after_ms, which counts
-	// from time_ms, or never_expires. A range delete is cut to the span.
+	// from time_ms, or never_expires. A range delete is cut to the span. An add to a number with a +
+	// or with white space comes as a put of the sum. To follow an add, count any value as 0 that is
+	// not a bare integer, and wrap around: a cluster below level 10 may have applied such an add.
 	Mutation *Mutation `protobuf:"bytes,2,opt,name=mutation,proto3" json:"mutation,omitempty"`
 	TimeMs   uint64    `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // The time of the commit.
 	// No later change of the same commit is in the scope. A client's copy is consistent after each
@@ -2204,8 +2215,8 @@ type ExchangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Reads []*ReadRequest         `protobuf:"bytes,1,rep,name=reads,proto3" json:"reads,omitempty"` // At most 1,024.
 	// At most 1,024. They set neither `request_id` nor `may_apply_twice`. Together they have the
-	// limits of one commit on bytes, checked keys, appends and range deletes. Those beyond them fail
-	// with CAUSE_NOT_RUN. Send a commit with more than 10,000 mutations to Commit instead.
+	// limits of one commit on bytes, checked keys, appends, sums and range deletes. Those beyond them
+	// fail with CAUSE_NOT_RUN. Send a commit with more than 10,000 mutations to Commit instead.
 	Commits []*CommitRequest `protobuf:"bytes,2,rep,name=commits,proto3" json:"commits,omitempty"`
 	// Types that are valid to be assigned to Retries:
 	//
@@ -2527,11 +2538,16 @@ func (x *Mutation_Delete) GetKey() []byte {
 	return nil
 }
 
-// Adds to a number that is stored as decimal text, and wraps around. Any other value counts as 0.
+// Adds to a 64-bit integer that is stored as decimal text, perhaps with a + or with white space
+// around it. A missing value counts as 0. The commit fails with CAUSE_INVALID_ADD if the value is
+// anything else, or if the sum would overflow. That check is no read, and causes no conflict.
 type Mutation_Add struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Delta         int64                  `protobuf:"zigzag64,2,opt,name=delta,proto3" json:"delta,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Delta int64                  `protobuf:"zigzag64,2,opt,name=delta,proto3" json:"delta,omitempty"`
+	// Puts the sum into the response. The user needs read access to the key too, and the cluster
+	// needs level 10. A commit, or all commits of an Exchange, may ask for 1,024 sums.
+	ReturnSum     bool `protobuf:"varint,3,opt,name=return_sum,json=returnSum,proto3" json:"return_sum,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2578,6 +2594,13 @@ func (x *Mutation_Add) GetDelta() int64 {
 		return x.Delta
 	}
 	return 0
+}
+
+func (x *Mutation_Add) GetReturnSum() bool {
+	if x != nil {
+		return x.ReturnSum
+	}
+	return false
 }
 
 // The commit is refused if the value would exceed the size limit of values.
@@ -3017,7 +3040,7 @@ const file_firn_v1_database_proto_rawDesc = "" +
 	"\fclock_min_ms\x18\a \x01(\x04R\n" +
 	"clockMinMs\x12 \n" +
 	"\fclock_max_ms\x18\b \x01(\x04R\n" +
-	"clockMaxMs\"\xeb\x04\n" +
+	"clockMaxMs\"\x8a\x05\n" +
 	"\bMutation\x12/\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x13.firn.v1.KeyspaceIdR\bkeyspace\x12)\n" +
 	"\x03put\x18\x02 \x01(\v2\x15.firn.v1.Mutation.PutH\x00R\x03put\x122\n" +
@@ -3032,10 +3055,12 @@ const file_firn_v1_database_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x1a\x1a\n" +
 	"\x06Delete\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\fR\x03key\x1a-\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x1aL\n" +
 	"\x03Add\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
-	"\x05delta\x18\x02 \x01(\x12R\x05delta\x1a0\n" +
+	"\x05delta\x18\x02 \x01(\x12R\x05delta\x12\x1d\n" +
+	"\n" +
+	"return_sum\x18\x03 \x01(\bR\treturnSum\x1a0\n" +
 	"\x06Append\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05valueB\v\n" +
@@ -3049,9 +3074,10 @@ const file_firn_v1_database_proto_rawDesc = "" +
 	"\x0fmay_apply_twice\x18\x04 \x01(\bH\x00R\rmayApplyTwice\x12\x17\n" +
 	"\ahold_id\x18\x05 \x01(\x06R\x06holdId\x12+\n" +
 	"\x11release_snapshots\x18\x06 \x03(\fR\x10releaseSnapshotsB\t\n" +
-	"\aretries\",\n" +
+	"\aretries\"@\n" +
 	"\x0eCommitResponse\x12\x1a\n" +
-	"\brevision\x18\x01 \x01(\x04R\brevision\"\xff\x01\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
+	"\x04sums\x18\x02 \x03(\x12R\x04sums\"\xff\x01\n" +
 	"\x0eChangesRequest\x12%\n" +
 	"\x0eafter_revision\x18\x01 \x01(\x04R\rafterRevision\x12\x1d\n" +
 	"\n" +

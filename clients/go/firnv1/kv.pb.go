@@ -136,6 +136,9 @@ const (
 	Cause_CAUSE_NOT_RUN Cause = 45
 	// The request ID was used for another list of commits. Send Exchange a fence for their outcomes.
 	Cause_CAUSE_ID_OF_OTHER_COMMITS Cause = 46
+	// An add has met a value that is not a 64-bit integer, or its sum would overflow. Nothing was
+	// written. Correct the key or its value.
+	Cause_CAUSE_INVALID_ADD Cause = 47
 )
 
 // Enum value maps for Cause.
@@ -188,6 +191,7 @@ var (
 		44: "CAUSE_MEMBERSHIP_REFUSED",
 		45: "CAUSE_NOT_RUN",
 		46: "CAUSE_ID_OF_OTHER_COMMITS",
+		47: "CAUSE_INVALID_ADD",
 	}
 	Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED":           0,
@@ -237,6 +241,7 @@ var (
 		"CAUSE_MEMBERSHIP_REFUSED":    44,
 		"CAUSE_NOT_RUN":               45,
 		"CAUSE_ID_OF_OTHER_COMMITS":   46,
+		"CAUSE_INVALID_ADD":           47,
 	}
 )
 
@@ -2489,7 +2494,7 @@ const file_firn_v1_kv_proto_rawDesc = "" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12,\n" +
-	"\x06detail\x18\x03 \x01(\v2\x14.firn.v1.ErrorDetailR\x06detail*\xad\t\n" +
+	"\x06detail\x18\x03 \x01(\v2\x14.firn.v1.ErrorDetailR\x06detail*\xc4\t\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15CAUSE_INVALID_REQUEST\x10\x01\x12\x16\n" +
@@ -2539,7 +2544,8 @@ const file_firn_v1_kv_proto_rawDesc = "" +
 	"\x12CAUSE_CHANGES_LOST\x10+\x12\x1c\n" +
 	"\x18CAUSE_MEMBERSHIP_REFUSED\x10,\x12\x11\n" +
 	"\rCAUSE_NOT_RUN\x10-\x12\x1d\n" +
-	"\x19CAUSE_ID_OF_OTHER_COMMITS\x10.*o\n" +
+	"\x19CAUSE_ID_OF_OTHER_COMMITS\x10.\x12\x15\n" +
+	"\x11CAUSE_INVALID_ADD\x10/*o\n" +
 	"\x06Effect\x12\x16\n" +
 	"\x12EFFECT_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17EFFECT_POSSIBLY_APPLIED\x10\x01\x12\x16\n" +

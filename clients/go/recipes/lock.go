@@ -3,7 +3,8 @@
 // A lock with a fencing token. It is a recipe to copy; see docs/data/recipes.md.
 //
 // A lock has two keys. One names the holder, and expires unless the holder renews it. The other has
-// the latest token, and stays for ever. examples/python/fenced_lock.py uses the same keys and values.
+// the latest token, and is permanent even in a keyspace that has a lifetime.
+// examples/python/fenced_lock.py uses the same keys and values.
 
 package main
 
@@ -115,7 +116,7 @@ func (l *Lock) take(ctx context.Context, tx *firn.Tx) error {
 		return err
 	}
 	l.Token = latest + 1
-	tx.Put(tokenKey(l.name), strconv.AppendInt(nil, l.Token, 10))
+	tx.Put(tokenKey(l.name), strconv.AppendInt(nil, l.Token, 10), firn.NeverExpire())
 	return l.store(tx)
 }
 

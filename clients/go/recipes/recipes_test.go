@@ -185,6 +185,17 @@ func TestLeaderRunsAgainAfterLostTermAndResignsWhenCancelled(t *testing.T) {
 	awaitTerm(0)
 }
 
+func TestTokenIsPermanentInAKeyspaceWithALifetime(t *testing.T) {
+	ctx := t.Context()
+	owner := must(firn.Open(ctx, firntest.Start(t), firn.KeepChanges(time.Hour)))
+	defer owner.Close()
+	db := must(owner.OpenKeyspace(ctx, "sessions", firn.ExpireAfter(time.Hour)))
+	check(must(Acquire(ctx, db, "a", "ann", time.Hour)).Release(ctx))
+	if expires := must(db.GetEntry(ctx, tokenKey("a"))).Expires; !expires.IsZero() {
+		t.Errorf("the token expires at %v", expires)
+	}
+}
+
 func TestLimiterAdmitsExactlyItsLimit(t *testing.T) {
 	ctx, db := open(t)
 	var allowed atomic.Int64

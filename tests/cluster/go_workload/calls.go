@@ -44,6 +44,7 @@ type write struct {
 	span
 	Op    string `json:"op"`
 	Value string `json:"value"`
+	Sum   string `json:"sum,omitempty"`
 
 	number int64
 }
@@ -109,12 +110,16 @@ func (w write) addTo(writes collector) {
 	}
 }
 
-func (w write) sendTo(ctx context.Context, keyspace *firn.Keyspace) error {
+func (w *write) sendTo(ctx context.Context, keyspace *firn.Keyspace) error {
 	switch {
 	case w.Op == "put":
 		return keyspace.Put(ctx, w.Key, []byte(w.Value))
 	case w.Op == "add":
-		return keyspace.Add(ctx, w.Key, w.number)
+		sum, err := keyspace.Increment(ctx, w.Key, w.number)
+		if err == nil {
+			w.Sum = strconv.FormatInt(sum, 10)
+		}
+		return err
 	case w.Op == "append":
 		return keyspace.Append(ctx, w.Key, []byte(w.Value))
 	case w.Key != "":

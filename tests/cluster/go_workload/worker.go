@@ -98,7 +98,7 @@ func (w *worker) readSnapshot(ctx context.Context) error {
 func (w *worker) write(ctx context.Context) error {
 	one := w.pickWrite()
 	e := w.startCommit("write", nil, []write{one})
-	return w.finishCommit(e, one.sendTo(ctx, w.keyspaces[one.Keyspace]))
+	return w.finishCommit(e, e.Writes[0].sendTo(ctx, w.keyspaces[one.Keyspace]))
 }
 
 // pickWrites also counts the commit, so that each read of all keys shows whether it has applied.
@@ -173,6 +173,7 @@ func (w *worker) finishCommit(e entry, err error) error {
 	switch {
 	case err == nil && len(e.Writes) > 0:
 		record(e)
+	case hasDetails && details.Cause == "CAUSE_INVALID_ADD": // It has met an appended value.
 	case !errors.Is(err, firn.ErrUnknownOutcome) || !hasDetails:
 		return err
 	case w.oneIn(2):
