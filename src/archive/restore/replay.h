@@ -16,6 +16,9 @@ namespace firn {
 // kCorruption unless the edit has exactly the base's files.
 Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest& manifest);
 
+// Returns the time by which the keys of a base expire.
+TimeRecord TimeOfBase(const ArchiveBase& base, const VersionEdit& tree, const Clock& clock);
+
 class Replay {
  public:
   // `environment.files` must have the tables in `directory`.
@@ -24,8 +27,7 @@ class Replay {
         directory_(std::move(directory)),
         point_(std::move(start)) {}
 
-  // `written_at` is that of the base.
-  Result<void> WriteTree(VersionEdit tree, UnixTime written_at);
+  Result<void> WriteTree(const ArchiveBase& base, VersionEdit tree);
   // Skips a record that the tables have.
   Result<void> Apply(const ArchivedRecord& record);
   // Makes the records durable, in tables.

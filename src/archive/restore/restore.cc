@@ -48,7 +48,7 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                  .extended = job.environment.extended,
                  .tier = files},
                 directory, base.point);
-  FIRN_TRY(replay.WriteTree(tree, base.written_at));
+  FIRN_TRY(replay.WriteTree(base, tree));
   const auto apply = [&](const ArchivedRecord& record) -> Result<bool> {
     FIRN_TRY(replay.Apply(record));
     return true;

@@ -8,7 +8,9 @@
 #include "archive/format/object_list.h"
 #include "archive/identity/home.h"
 #include "archive/restore/log_reader.h"
+#include "archive/restore/replay.h"
 #include "base/check.h"
+#include "db/engine_core.h"
 
 namespace firn {
 namespace {
@@ -42,6 +44,21 @@ Result<std::vector<ArchivedFile>> ReadCopies(const RecordFile& record, const std
     return NumberAfter(kTablesPrefix, file.object) < horizon;
   });
   return copies;
+}
+
+// The writes that the directory lacks have expiry times in their writer's time.
+Result<void> ContinueTimeOfSuccessor(const ArchiveStore& store, const ArchiveSurvey& survey,
+                                     const Engine& engine) {
+  if (!survey.is_manifest_of_successor || survey.base() == nullptr) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const VersionEdit tree, DecodeTree(store, *survey.manifest));
+  const TimeRecord time = TimeOfBase(*survey.base(), tree, engine.clock());
+  if (EngineState& state = engine.core().state; time.offset != engine.WallOffset()) {
+    state.setup.time->Continue(time);
+    state.tree.StoreTime();
+  }
+  return {};
 }
 
 }  // namespace
@@ -329,6 +346,7 @@ Result<Shortfall> Claim::Fence(Scheduler& scheduler) {
 Result<void> Claim::CatchUp(Engine& engine, Scheduler& scheduler) {
   Advance(Stage::kBehind, Stage::kCatchingUp);
   FIRN_TRY_ASSIGN(const Shortfall shortfall, Fence(scheduler));
+  FIRN_TRY(ContinueTimeOfSuccessor(store_, standing_.survey, engine));
   Lineage& lineage = record_.current.lineage;
   SequenceNumber position = lineage.shared.last_sequence();
   record_.current.common.reset();
