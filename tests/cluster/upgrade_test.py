@@ -227,6 +227,44 @@ async def test_the_writes_of_many_threads_apply_once_through_an_upgrade(grown, o
             await asyncio.to_thread(add_from_threads)
 
 
+async def test_adds_are_guarded_in_a_mixed_cluster_and_checked_after_it(grown, old):
+    def refusal_of(call, *arguments):
+        with pytest.raises(firn.FirnError) as raised:
+            call(*arguments)
+        return raised.value
+
+    def expect_no_increment(node):
+        with firn.open(f"firn://{node.addresses['client']}?timeout={SECONDS_MAX}") as db:
+            with ThreadPoolExecutor(8) as pool:
+                for error in pool.map(refusal_of, [db.increment] * 16, ["n"] * 16):
+                    assert isinstance(error, firn.Unsupported) and "an add and a get" in str(error)
+
+    def add_beside_refused_ones(db):
+        with ThreadPoolExecutor(8) as pool:
+            adds = {pool.submit(db.add, key, 1): key for key in ["n", "json", "padded"] * 10}
+        for add, key in adds.items():
+            assert key == "n" or f'cannot add to key "{key}"' in str(add.exception())
+
+    async with (grown(Cluster(program=old), 3) as cluster,
+                cluster.client(timeout=SECONDS_MAX) as client):
+        first, *others = cluster.nodes
+        expect_no_increment(first)
+        await install(first)
+        await client.TransferLeadership(node_id=1)
+        with firn.open(cluster.url) as db:
+            db.update({"n": "0", "json": "{}", "padded": " +100\n"})
+            expect_no_increment(first)
+            add_beside_refused_ones(db)
+            assert dict(db.items()) == {b"n": b"10", b"json": b"{}", b"padded": b" +100\n"}
+            await all_agree(cluster)
+            for node in others:
+                await install(node)
+            await await_upgrade(cluster)
+            assert (db.increment("n"), db.increment("padded")) == (11, 101)
+            assert isinstance(refusal_of(db.add, "json", 1), firn.InvalidArgument)
+        await all_agree(cluster)
+
+
 async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp_path, old):
     archive = tmp_path / "archive"
     moments = {}
