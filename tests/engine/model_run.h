@@ -121,17 +121,21 @@ class ModelRun {
   void RecordCommit(std::span<const ModelWrite> writes) {
     std::vector<ModelWrite> changes;
     for (const ModelWrite& write : writes) {
-      if (write.kind == ModelWrite::Kind::kAdd && state_[write.slots.begin] != 0) {
-        // Followers get a padded integer without its padding first.
-        if (const std::string old = model_.Value(state_[write.slots.begin]);
-            old.find_first_of(" +\n") != std::string::npos) {
-          changes.push_back({.slots = write.slots, .value = ModelSum(old, 0).value()});
-        }
+      const std::uint32_t old =
+          write.kind == ModelWrite::Kind::kAdd ? state_[write.slots.begin] : 0;
+      const bool is_padded =
+          old != 0 && model_.Value(old).find_first_of(" +\n") != std::string::npos;
+      // Followers get a put of the bare number before the add, or from a cluster a put of the sum.
+      const bool is_replaced = is_padded && model_.options.is_remote;
+      if (is_padded) {
+        const std::int64_t added = is_replaced ? std::stoll(write.value) : 0;
+        changes.push_back(
+            {.slots = write.slots, .value = ModelSum(model_.Value(old), added).value()});
       }
-      write.ApplyTo(state_, model_);
-      if (on_commit_) {
+      if (on_commit_ && !is_replaced) {
         changes.push_back(write);
       }
+      write.ApplyTo(state_, model_);
     }
     if (on_commit_) {
       on_commit_(changes);
