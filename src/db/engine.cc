@@ -160,6 +160,11 @@ UnixTime Engine::UnixNow() const { return core_->state.setup.UnixNow(); }
 UnixTime Engine::WallOffset() const { return core_->state.setup.ReadMoment().offset; }
 EngineObserver* Engine::observer() const { return core_->state.setup.environment.observer.get(); }
 
+void Engine::ContinueTime(const TimeRecord& time) {
+  core_->state.setup.time->Continue(time);
+  core_->state.tree.StoreTime();
+}
+
 const std::shared_ptr<FileSystem>& Engine::files() const {
   return core_->state.setup.environment.files;
 }

@@ -33,6 +33,7 @@ namespace firn {
 class Keyspaces;
 struct EngineCore;
 struct SnapshotPoint;
+struct TimeRecord;
 struct View;
 
 class Engine : public std::enable_shared_from_this<Engine> {
@@ -134,6 +135,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::chrono::milliseconds UnixNow() const;
   // Add it to a stored time to get the wall clock's, which users give and get.
   std::chrono::milliseconds WallOffset() const;
+  // Replaces the database's time by that of another copy, whose writes it is about to apply.
+  void ContinueTime(const TimeRecord& time);
 
   EngineCore& core() const { return *core_; }
 

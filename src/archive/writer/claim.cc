@@ -10,7 +10,6 @@
 #include "archive/restore/log_reader.h"
 #include "archive/restore/replay.h"
 #include "base/check.h"
-#include "db/engine_core.h"
 
 namespace firn {
 namespace {
@@ -48,15 +47,14 @@ Result<std::vector<ArchivedFile>> ReadCopies(const RecordFile& record, const std
 
 // The writes that the directory lacks have expiry times in their writer's time.
 Result<void> ContinueTimeOfSuccessor(const ArchiveStore& store, const ArchiveSurvey& survey,
-                                     const Engine& engine) {
+                                     Engine& engine) {
   if (!survey.is_manifest_of_successor || survey.base() == nullptr) {
     return {};
   }
   FIRN_TRY_ASSIGN(const VersionEdit tree, DecodeTree(store, *survey.manifest));
   const TimeRecord time = TimeOfBase(*survey.base(), tree, engine.clock());
-  if (EngineState& state = engine.core().state; time.offset != engine.WallOffset()) {
-    state.setup.time->Continue(time);
-    state.tree.StoreTime();
+  if (time.offset != engine.WallOffset()) {
+    engine.ContinueTime(time);
   }
   return {};
 }
