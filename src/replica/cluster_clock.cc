@@ -150,15 +150,17 @@ void ClusterClock::FollowLog() {
 }
 
 void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
-  // Where the clocks disagree, the time that is nearest to the expected one is taken.
-  Time expected = reading.wall;
-  if (record_) {
-    const bool is_same_boot = record_->boot == boot_;
-    expected =
-        record_->wall() + (is_same_boot ? reading.since_boot - record_->since_boot : Time{0});
+  // Where the clocks disagree, take the expected time. After a reboot, that is the earlier clock's,
+  // unless it has gone back.
+  const Time low = reading.since_boot + agreed.low;
+  const Time high = reading.since_boot + agreed.high;
+  Time expected = low;
+  if (record_ && record_->boot == boot_) {
+    expected = record_->wall() + reading.since_boot - record_->since_boot;
+  } else if (record_ && low < record_->wall()) {
+    expected = high;
   }
-  reading.wall =
-      std::clamp(expected, reading.since_boot + agreed.low, reading.since_boot + agreed.high);
+  reading.wall = std::clamp(expected, low, high);
   if (applied().time == UnixTime{0} && !has_proposed_) {  // Nothing expires yet.
     record_ = TimeRecord::StartingAt(reading);
     return;
@@ -195,9 +197,7 @@ std::optional<ClusterTime> ClusterClock::Read(bool is_synchronized) {
   const Time own_error = own - std::clamp(own, agreed->low, agreed->high);
   const bool is_witnessed = is_synchronized && agreed->low == agreed->high &&
                             std::chrono::abs(own_error) <= kAgreementTolerance;
-  AdvanceRecord(
-      {.boot = boot_, .since_boot = uptime, .wall = uptime + own, .is_witnessed = is_witnessed},
-      *agreed);
+  AdvanceRecord({.boot = boot_, .since_boot = uptime, .is_witnessed = is_witnessed}, *agreed);
   offset_ = record_->now() - uptime;
   const UnixTime unlogged = may_log_record() ? UnixTime{0} : -record_->offset;
   status_ = {.own_error = rounded(own_error),

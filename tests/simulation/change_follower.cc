@@ -33,14 +33,14 @@ Result<bool> ChangeFollower::ReadPage(const StoreView& view, bool compares) {
                   ReadChanges(view, query, std::bind_front(&ChangeFollower::Apply, this)));
   if (page.loss == ChangePage::Loss::kMissed) {
     // A member loses its recent changes when it restarts.
-    if (!accepts_recent_ && revision_ != 0 && view.time() < time_ + kKeepChangesFor &&
+    if (!accepts_recent_ && revision_ != 0 && view.wall_time() < time_ + kKeepChangesFor &&
         !context_.clocks.has_wrong_majority) {
       context_.violation("a follower has lost changes that must be kept");
     }
     context_.CountIf(revision_ != 0 && !accepts_recent_, "followers that start again");
     FIRN_TRY_ASSIGN(rows_, RowsIn(view));
     revision_ = view.revision();
-    time_ = view.time();
+    time_ = view.wall_time();
     is_inside_commit_ = false;
   }
   if (page.loss != ChangePage::Loss::kNone) {
@@ -48,12 +48,12 @@ Result<bool> ChangeFollower::ReadPage(const StoreView& view, bool compares) {
   }
   // An entry without writes advances only the time, and this member may not have it yet.
   const bool is_behind =
-      std::exchange(revision_, page.revision) == view.revision() && view.time() < time_;
+      std::exchange(revision_, page.revision) == view.revision() && view.wall_time() < time_;
   context_.CountIf(is_inside_commit_, "pages that end inside a commit");
   if (page.has_more || is_behind) {
     return page.has_more;
   }
-  time_ = view.time();
+  time_ = view.wall_time();
   std::erase_if(rows_, [this](const auto& row) { return row.second.expires <= time_; });
   if (compares) {
     ++context_

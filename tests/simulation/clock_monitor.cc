@@ -19,7 +19,8 @@ void ClockMonitor::Step() {
       return violation_(NodeLabel(node->id()) + " expires keys early, by " +
                         std::to_string(lead.count()) + " ms");
     }
-    if (std::chrono::abs(node->replica().ClusterNow() - now) > kTimeTolerance ||
+    if (std::chrono::abs(node->replica().ClusterNow() + node->replica().WallOffset() - now) >
+            kTimeTolerance ||
         node->inspect().cluster_clock().status().uncertainty.count() > 0) {
       doubted_by_any_at_ = now;
       // A follower that doubts the time asks the leader, unless a disk is too full for that.

@@ -89,14 +89,22 @@ void EndureWrongMajorityOfClocks(World& world) {
   }
   StepFor(world, 120, true);
   StepFor(world, 20, false);
+  // Only if every machine reboots is there time that no member has seen pass.
+  const bool reboots_all = world.random.OneIn(3);
   for (TestReplica* node : members) {
-    if (world.random.OneIn(2)) {
+    if (reboots_all || world.random.OneIn(2)) {
       world.machines.Crash(*node, CrashKind::kKill);
+    }
+    if (reboots_all) {
+      node->Reboot();
+      world.machines.SetClockError(*node, std::chrono::hours(48));
     }
   }
   world.ComeToRest();
   StepFor(world, 40, false);
-  ExpectHiddenKey(world, false, "the time does not follow a majority of the clocks");
+  ExpectHiddenKey(
+      world, !reboots_all,
+      reboots_all ? "reads do not count the downtime" : "a step of the clocks has hidden a key");
   for (TestReplica* node : members) {
     if (node->is_up() && !world.random.OneIn(3)) {
       node->machine().engine().Flush().value();
@@ -105,7 +113,7 @@ void EndureWrongMajorityOfClocks(World& world) {
   }
   world.CorrectClocks();
   StepFor(world, 200, true);
-  ExpectHiddenKey(world, true, "clocks that were briefly ahead have destroyed a key");
+  ExpectHiddenKey(world, true, "clocks that were ahead have destroyed a key");
   StepFor(world, 30, false);
   world.ComeToRest();
   if (!world.has_failed()) {

@@ -81,7 +81,7 @@ void DatabaseClients::CheckHistory(TestReplica& node) {
       .start = now,
       .end = now,
       .revision = view.revision(),
-      .time = view.time(),
+      .time = view.wall_time(),
       .keyspaces = context_.KeyspacesIn(view).value(),
       .reads = {ReadSpan(view, {.is_range = true, .start = kTransactionKeys[0]}).value()}};
   for (const auto& [number, name] : last.keyspaces) {

@@ -34,7 +34,8 @@ Result<SeenSpan> ReadSpan(const StoreView& view, const Span& span, const SpanSca
     if (read.value) {
       seen.rows[{span.keyspace, std::string(span.start)}] = {
           *read.value, read.sequence.value,
-          read.trace.expires == UnixTime{0} ? kNoExpiry : read.trace.expires};
+          read.trace.expires == UnixTime{0} ? kNoExpiry
+                                            : WallTimeOf(read.trace.expires, view.wall_offset())};
     }
     return seen;
   }
@@ -42,7 +43,7 @@ Result<SeenSpan> ReadSpan(const StoreView& view, const Span& span, const SpanSca
   for (; cursor.valid(); cursor.Next()) {
     seen.rows[{span.keyspace, std::string(cursor.key())}] = {
         std::string(seen.has_values ? cursor.value() : ""), cursor.revision(),
-        cursor.expires().value_or(kNoExpiry)};
+        WallTimeOf(cursor.expires().value_or(kNoExpiry), view.wall_offset())};
   }
   FIRN_TRY(cursor.status());
   return seen;

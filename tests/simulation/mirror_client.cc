@@ -101,7 +101,8 @@ std::string MirrorClient::Unrest(TestReplica& node) const {
            (status.error ? ": " + status.error->Describe() : "");
   }
   const StoreView view = node.replica().OpenView();
-  return state->point.revision != view.revision() || UnixTime(state->point.time_ms) != view.time()
+  return state->point.revision != view.revision() ||
+                 UnixTime(state->point.time_ms) != view.wall_time()
              ? "it has another revision or time"
              : "";
 }

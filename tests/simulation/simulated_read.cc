@@ -98,7 +98,7 @@ class SimulatedRead final : public SimulatedCall<remote::ReadResponse> {
       return Refresh(view);
     }
     response->point = {link().ClusterIdOf(*node_), view.revision(),
-                       static_cast<std::uint64_t>(time.count())};
+                       static_cast<std::uint64_t>(WallTimeOf(time, view.wall_offset()).count())};
     if (request_.changes != nullptr) {
       AddChanges(view, *response);
     }
@@ -131,9 +131,10 @@ class SimulatedRead final : public SimulatedCall<remote::ReadResponse> {
                             "mirrors: responses that lack changes");
     const Replica& replica = node_->replica();
     const UnixTime now = std::max(replica.ClusterNow(), UnixTime{0});
-    response.clock_min_ms = static_cast<std::uint64_t>(now.count());
-    response.clock_max_ms =
-        static_cast<std::uint64_t>(std::max({now, replica.ClusterNowMax(), view.due()}).count());
+    response.clock_min_ms = static_cast<std::uint64_t>(WallTimeOf(now, view.wall_offset()).count());
+    response.clock_max_ms = static_cast<std::uint64_t>(
+        WallTimeOf(std::max({now, replica.ClusterNowMax(), view.due()}), view.wall_offset())
+            .count());
   }
 
   const remote::ReadRequest& request_;

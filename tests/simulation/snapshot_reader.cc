@@ -101,7 +101,7 @@ Result<void> SnapshotReader::ReadNext() {
     record_.reads.push_back(std::move(seen));
   }
   record_.revision = view.revision();
-  record_.time = time;
+  record_.time = WallTimeOf(time, view.wall_offset());
   FinishSpan();
   return {};
 }
@@ -137,7 +137,7 @@ std::string SnapshotReader::Serve(std::string_view request) const {
   }
   const StoreView& view = view_.value();
   const Result<SeenSpan> seen = ReadSpan(view, spans_[index], scan);
-  if (!seen || view.MustReadAgain(record_.time)) {
+  if (!seen || view.MustReadAgain(ClusterTimeOf(record_.time, view.wall_offset()))) {
     return {};
   }
   std::string response;

@@ -511,8 +511,8 @@ type Entry struct {
 	Value    []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Revision uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // The revision that last wrote the key.
 	// 0 means never. No read returns a key that had expired when the read or its snapshot began.
-	// Compactions free the space of an expired key within a few minutes, or up to ten minutes later
-	// after a restart.
+	// Compactions free the space of an expired key within a few minutes, or later after a reboot
+	// without a time service.
 	ExpiresAtMs   uint64 `protobuf:"varint,4,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -101,17 +101,6 @@ Result<void> ArchiveStore::Put(std::string_view name, const ObjectContent& conte
   return {};
 }
 
-Result<void> ArchiveStore::Replace(std::string_view name, std::string_view bytes) {
-  FIRN_TRY(may_put_);
-  ++write_requests_;
-  const RemoteWait waiting;
-  if (Result<void> put = store_->Put(name, ContentOf(bytes), ObjectStore::Overwrite::kYes); !put) {
-    return StoreError(std::move(put).error());
-  }
-  bytes_uploaded_ += bytes.size();
-  return {};
-}
-
 Result<bool> ArchiveStore::PutIfAbsent(std::string_view name, const ObjectContent& content) {
   FIRN_TRY(may_put_);
   ++write_requests_;

@@ -44,7 +44,6 @@ class ArchiveStore {
   Result<bool> PutOnce(std::string_view name, const ObjectContent& content);
   // Like PutOnce, but makes one request, and so may return false for its own object.
   Result<bool> PutIfAbsent(std::string_view name, const ObjectContent& content);
-  Result<void> Replace(std::string_view name, std::string_view bytes);
   // Aborts running and future calls of PutOnce, as soon as the store reads their content.
   void CancelPuts() { is_cancelled_ = true; }
   // Fails all puts. Call it before the store is shared.

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -35,16 +36,26 @@ void RetentionClock::AskWitness() {
 }
 
 // Without an intact object, the newest base has the last time that is known.
-Result<void> RetentionClock::Update() {
-  if (!time_) {
-    const Result<std::optional<std::string>> bytes = store_.GetIfPresent(kTimeObject);
-    if (!HasDamage(bytes)) {
+Result<void> RetentionClock::Load() {
+  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> listed, store_.List(kTimePrefix));
+  if (!listed.empty()) {
+    if (const Result<std::string> bytes = store_.Get(listed.back().name); !HasDamage(bytes)) {
       FIRN_TRY(bytes);
-      const Result<DecodedObject> object = DecodeObject(kTimeMagic, bytes->value_or(""));
+      const Result<DecodedObject> object = DecodeObject(kTimeMagic, *bytes);
       stored_ = object ? DecodeTimeRecord(object->content) : std::nullopt;
     }
-    time_ = std::make_shared<ElapsedTime>(
-        clock_, stored_ ? stored_ : last_written_at_.transform(TimeRecord::OfWallTime));
+  }
+  for (const ObjectInfo& object : listed) {
+    objects_.push_back(object.name);
+  }
+  time_ = std::make_shared<ElapsedTime>(
+      clock_, stored_ ? stored_ : last_written_at_.transform(TimeRecord::OfWallTime));
+  return {};
+}
+
+Result<void> RetentionClock::Update() {
+  if (!time_) {
+    FIRN_TRY(Load());
   }
   AskWitness();
   if (!has_object_) {
@@ -53,8 +64,18 @@ Result<void> RetentionClock::Update() {
   const TimeRecord record = time_->Record();
   if (!stored_ || record.Supersedes(*stored_) ||
       record.confirmed - stored_->confirmed >= kStoreInterval) {
-    FIRN_TRY(store_.Replace(kTimeObject, EncodeObject(kTimeMagic, Encode(record))));
+    // A failed put may have been applied, so each attempt has a number of its own.
+    const std::uint64_t last = objects_.empty() ? 0 : NumberAfter(kTimePrefix, objects_.back());
+    const std::string name = std::string(kTimePrefix) + SortableNumber(last + 1);
+    objects_.push_back(name);
+    FIRN_TRY(store_.PutOnce(name, EncodeObject(kTimeMagic, Encode(record))));
     stored_ = record;
+    // The collector reports a store that refuses to delete.
+    if (std::ranges::all_of(objects_, [&](const std::string& old) {
+          return old == name || store_.Delete(old).has_value();
+        })) {
+      objects_ = {name};
+    }
   }
   return {};
 }

@@ -4,14 +4,16 @@
 // wall clock deletes nothing early. The object store's clock is a witness.
 //
 // A library's archive uses the database's time, which every base records. A member's store has no
-// time of its own, so its archive keeps one in an object, which earlier releases ignore.
+// time of its own, so its archive keeps one in objects, which earlier releases ignore.
 //
 // Not thread-safe.
 #pragma once
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "archive/format/archive_manifest.h"
 #include "archive/format/archive_store.h"
@@ -20,7 +22,7 @@
 
 namespace firn {
 
-inline constexpr std::string_view kTimeObject = "time";
+inline constexpr std::string_view kTimePrefix = "FIRN-TIME-";
 
 class RetentionClock {
  public:
@@ -36,6 +38,7 @@ class RetentionClock {
   Result<UnixTime> ConfirmedNow();
 
  private:
+  Result<void> Load();
   Result<void> Update();
   void AskWitness();
 
@@ -45,6 +48,7 @@ class RetentionClock {
   const bool has_object_ = time_ == nullptr;
   std::optional<UnixTime> last_written_at_;
   std::optional<TimeRecord> stored_;
+  std::vector<std::string> objects_;  // Oldest first.
 };
 
 }  // namespace firn

@@ -47,6 +47,7 @@ class StoreView {
   UnixTime time() const;
   // See wall_time.h. 0 unless the view is from a replica, or from AtWallTime.
   UnixTime wall_offset() const { return wall_offset_; }
+  UnixTime wall_time() const { return WallTimeOf(time(), wall_offset_); }
   // Those of the view's own store. Null unless a replica has opened the view.
   const RecentChanges* recent_changes() const { return recent_changes_.get(); }
   // A read that meets a key which expires by this time must be repeated.
