@@ -1334,8 +1334,7 @@ func (*Mutation_ExpiresAtMs) isMutation_Expiry() {}
 func (*Mutation_NeverExpires) isMutation_Expiry() {}
 
 // The setting `batch-max` limits the size, by default to 16 MiB. A mutation counts with its key,
-// its value and about 4 bytes. More than 60,000 mutations fail with REFUSED until every member
-// supports large batches.
+// its value and about 4 bytes.
 type CommitRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ReadSets  []*ReadSet             `protobuf:"bytes,1,rep,name=read_sets,json=readSets,proto3" json:"read_sets,omitempty"` // They may come from different states and members.

@@ -1492,8 +1492,7 @@ func (*Operation_Put) isOperation_Operation() {}
 
 func (*Operation_Delete) isOperation_Operation() {}
 
-// The setting `batch-max` limits the encoded request, by default to 16 MiB. More than 30,000
-// operations fail with REFUSED until every member supports large batches.
+// The setting `batch-max` limits the encoded request, by default to 16 MiB.
 type BatchWriteRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Operations    []*Operation           `protobuf:"bytes,1,rep,name=operations,proto3" json:"operations,omitempty"`
