@@ -16,6 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds kAgreementTolerance{250};
 // The uptime is read at every tick. After a longer gap, the machine may have been suspended.
 constexpr std::chrono::seconds kUptimeGapMax{2};
+constexpr std::chrono::milliseconds kReadingTimeMax{20};
 // An older reading is from a member that is down. It counts only while it agrees with the majority.
 constexpr std::chrono::seconds kReadingAgeMax{5};
 // A busy leader logs its record this often, which bounds the drift that a restart must bridge.
@@ -179,8 +180,13 @@ void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
 
 std::optional<ClusterTime> ClusterClock::Read(bool is_synchronized) {
   const auto rounded = [](Time time) { return std::chrono::duration_cast<UnixTime>(time); };
-  const Time uptime = ReadUptime();
-  const Time own = setup_.clock.ExactUnixNow() - uptime;
+  // A pause between the two readings would look like a step of the wall clock.
+  Time uptime{0};
+  Time own{0};
+  do {
+    uptime = ReadUptime();
+    own = setup_.clock.ExactUnixNow() - uptime;
+  } while (setup_.clock.SinceBoot() - uptime > kReadingTimeMax);
   const std::optional<Offsets> agreed = Agree(own);
   unknown_at_ = agreed ? unknown_at_ : ticks_;
   if (is_current()) {

@@ -116,6 +116,35 @@ TEST_F(EntryClockTest, EachStepOfTheTimeStartsOneEra) {
   EXPECT_EQ(Restored(follower(), corrected), "corrected");
 }
 
+TEST_F(EntryClockTest, AMemberDeletesHistoryOnlyByTimeThatHasPassed) {
+  configure_archive = [](ArchiveSetup& archive) {
+    archive.options.retention = 1h;
+    archive.retention_choice = RetentionChoice::kChosen;
+    archive.pace.collection_interval = 2s;
+  };
+  Restart();
+  TestReplica& node = follower();
+  const UnixTime first = Set("first");
+  for (const bool reboots : {false, true, true, false}) {
+    reboots ? node.Reboot() : node.Stop();
+    node.StartProcess();
+    node.scheduler().SetWallClockError(reboots ? 48h : 24h);
+    node.OpenReplica().value();
+    Set("later");
+    StepFor(10s);
+  }
+  EXPECT_EQ(Restored(node, first), "first");
+  EXPECT_EQ(store(node)->Objects(FolderOf(node).name() + "/FIRN-TIME-").size(), 1U);
+
+  for (TestReplica* each : world.hosts()) {
+    each->Stop();
+    each->PassTime(2h);
+  }
+  Restart();
+  StepFor(10s);
+  EXPECT_EQ(Restored(node, first), "refused");
+}
+
 TEST(EntryClock, AnIdleClusterWithoutAnArchiveWritesNothing) {
   ElectedCluster cluster(1);
   Execute(cluster.world, cluster.leader(), {.operations = EncodeClusterLevel(kClusterLevel)});

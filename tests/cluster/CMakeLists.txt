@@ -32,6 +32,7 @@ firn_cluster_test(problems problems extended)
 firn_cluster_test(repair repair processes)
 firn_cluster_test(serializability serializability processes)
 firn_cluster_test(transaction transaction processes)
+firn_python_test(cluster.clock processes PYTEST clock_test.py ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(cluster.undo_lifetimes processes PYTEST undo_lifetimes_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_cluster_test(upgrade upgrade extended -k "not an_older_cluster")

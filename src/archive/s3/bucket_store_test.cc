@@ -122,6 +122,15 @@ TEST_F(Bucket, RefusesAListingThatIsIncompleteOrEndless) {
   EXPECT_TRUE(FailsWith(ListAll(*Open(), ""), kIo, "unexpected answer"));
 }
 
+TEST_F(Bucket, TellsTheTimeOfItsServer) {
+  const auto store = Open();
+  EXPECT_EQ(store->ServerTime(), std::nullopt);
+  bucket_.Then({200, "bytes", {{"Date", "Fri, 24 May 2013 00:00:00 GMT"}}});
+  GetAll(*store, "a").value();
+  scheduler_->Advance(5s);
+  EXPECT_EQ(store->ServerTime(), 1'369'353'605s);
+}
+
 TEST_F(Bucket, BacksOffAndGivesUp) {
   const auto store = Open();
   bucket_.Then(S3Error(503, "SlowDown"), 5);
@@ -307,7 +316,7 @@ TEST_F(Bucket, ReturnsOnlyTheRangeThatWasAsked) {
   EXPECT_EQ(store->Get("a", 2, 3).value(), "234");
   EXPECT_EQ(bucket_.TakeRequests().size(), 5);
 
-  HttpResponse without_length{200, {}, "01234"};
+  HttpResponse without_length{.status = 200, .body = "01234"};
   EXPECT_EQ(TakeRange(without_length, 0, 10), std::nullopt);
   const std::string document = S3Error(200, "InternalError").body;
   PutBytes(*store, "b", document).value();

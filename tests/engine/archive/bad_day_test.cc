@@ -213,6 +213,7 @@ class BadDay {
     } else {
       Note("power loss");
       Crash([this] { return machine_.memory->CloneAfterPowerLoss(random_); });
+      machine_.scheduler->manual_clock().Reboot();
     }
     Open(oldest);
   }

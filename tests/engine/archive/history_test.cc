@@ -4,6 +4,7 @@
 #include "archive/format/frames.h"
 #include "archive/format/log_piece.h"
 #include "engine/archive/archive_testing.h"
+#include "engine/archive/watched_store_testing.h"
 
 namespace firn::archive_testing::history {
 
@@ -198,15 +199,23 @@ TEST(ArchiveRetention, HistoryFromAClockThatWasBehindIsKept) {
 }
 
 TEST(ArchiveRetention, ADailyJobDeletesOldHistory) {
-  for (const bool reboots : {false, true}) {
+  for (const std::string_view witness : {"uptime", "kernel", "store"}) {
+    const bool reboots = witness != "uptime";
     TestArchive machine;
     machine.setup.options.retention = 24h * 2;
-    machine.scheduler->manual_clock().set_synchronized(reboots);
+    machine.scheduler->manual_clock().set_synchronized(witness == "kernel");
+    if (witness == "store") {
+      machine.wrap_store = [&machine](const std::shared_ptr<ObjectStore>& store) {
+        const auto now = [&machine] { return machine.scheduler->clock().UnixNow(); };
+        return std::make_shared<WatchedStore>(store,
+                                              StoreWatch{.url = store->Url(), .server_time = now});
+      };
+    }
     std::vector<ArchiveTime> moments;
     for (int day = 0; day < 7; ++day) {
       moments.push_back(RunDailyJob(machine, day, reboots));
     }
-    EXPECT_FALSE(machine.Restore({.time = moments[1]})) << reboots;
+    EXPECT_FALSE(machine.Restore({.time = moments[1]})) << witness;
     EXPECT_EQ(machine.Restore({.time = moments[4]}).value(), (Content{{"day", "4"}}));
   }
 }

@@ -20,6 +20,9 @@ struct StoreWatch {
   std::string url{};
   std::function<void()> before_request = [] {};
   std::function<void(std::string_view name, std::uint64_t bytes)> after_get = [](auto, auto) {};
+  std::function<std::optional<std::chrono::milliseconds>()> server_time = [] {
+    return std::nullopt;
+  };
 };
 
 class WatchedStore final : public ObjectStore {
@@ -49,6 +52,9 @@ class WatchedStore final : public ObjectStore {
     return store_->Delete(name);
   }
   std::string Url() const override { return watch_.url; }
+  std::optional<std::chrono::milliseconds> ServerTime() const override {
+    return watch_.server_time();
+  }
 
  private:
   const std::shared_ptr<ObjectStore> store_;
