@@ -184,8 +184,7 @@ def test_a_node_that_waits_for_another_cluster_passes_no_mark_on(keys, tmp_path)
           Member(tmp_path / "other", tmp_path / "archive", archive_key_file=keys[0]) as other):
         other.serve(other.settings | {"listen": waiting_at, "bootstrap": "majority",
                                       "join": f"{waiting_at},{free_address()}"})
-        until(lambda: "not in a cluster yet" in try_run(
-            "status", "--endpoints", waiting_at, "--json").stdout, "the waiting node", other)
+        other.await_log("no cluster member found yet")
         joiner.start(join=f"{waiting_at},{first.start().addresses['client']}")
         assert not (joiner.data / "ARCHIVE-ENCRYPTED").exists()
 
