@@ -120,10 +120,10 @@ def test_a_mirror_and_a_follower_arrive_at_the_sum(db: Client) -> None:
     expiry = db.read(key(b"n")).results[0].entries[0].expires_at_ms
     revision = db.keep_changes()
     with firn.open(url_of(db, "&mirror=1h")) as database:
-        until(lambda: database["n"] and database.mirror_status().local_reads, "a mirror")
+        until(lambda: database["n"] and database.mirror_status()["local_reads"], "a mirror")
         assert [database.increment("n") for _ in range(2)] == [101, 102]
-        reads = database.mirror_status().local_reads
-        until(lambda: database["n"] and database.mirror_status().local_reads > reads, "a local read")
+        reads = database.mirror_status()["local_reads"]
+        until(lambda: database["n"] and database.mirror_status()["local_reads"] > reads, "a mirror")
         assert database["n"] == b"102"
     first, second = (each.mutation for each in db.call(
         "Changes", span=key(b"n"), after_revision=revision).changes)

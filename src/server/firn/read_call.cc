@@ -132,7 +132,9 @@ void ReadCall::FinishWithoutView() {
   if (request_.queries().empty() && plan_.changes == nullptr) {
     const Replica& replica = service_.replica;
     const auto now = std::max(replica.ClusterNow() + replica.WallOffset(), UnixTime{0});
+    const auto latest = std::max(replica.ClusterNowMax() + replica.WallOffset(), now);
     response_.set_clock_min_ms(static_cast<std::uint64_t>(now.count()));
+    response_.set_clock_max_ms(static_cast<std::uint64_t>(latest.count()));
   }
   ReleaseAndEnd({});
 }
