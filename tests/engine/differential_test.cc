@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <map>
+#include <tuple>
 
 #include "db/directory/directory.h"
 #include "engine/engine_testing.h"
@@ -297,8 +298,8 @@ class Comparison {
   void Compare(const Operation& read) {
     const Database& keyspace = keyspaces_[read.keyspace];
     ASSERT_EQ(ReadFrom(keyspace, read, nullptr), reference_.Read(read, Now())) << "step " << step_;
-    for (const auto& [ours, theirs] : snapshots_) {
-      ASSERT_EQ(ReadFrom(keyspace, read, &ours), reference_.Read(read, Now(), theirs))
+    for (const auto& [ours, theirs, time] : snapshots_) {
+      ASSERT_EQ(ReadFrom(keyspace, read, &ours), reference_.Read(read, time, theirs))
           << "in a snapshot at step " << step_;
     }
   }
@@ -311,7 +312,7 @@ class Comparison {
 
   void StepSnapshots() {
     if (snapshots_.size() < 3 && random_.Below(5) < 2) {
-      snapshots_.emplace_back(keyspaces_[0].TakeSnapshot(), reference_.TakeSnapshot());
+      snapshots_.emplace_back(keyspaces_[0].TakeSnapshot(), reference_.TakeSnapshot(), Now());
     } else if (!snapshots_.empty()) {
       random_.OneIn(2) ? snapshots_.pop_front() : snapshots_.pop_back();
     }
@@ -461,7 +462,7 @@ class Comparison {
   int step_ = 0;
   std::uint64_t changes_ = 0;  // Counts writes and waits, which can cause conflicts.
   std::array<Database, kKeyspaceCount> keyspaces_;
-  std::deque<std::pair<Snapshot, RocksDbReference::Snapshot>> snapshots_;
+  std::deque<std::tuple<Snapshot, RocksDbReference::Snapshot, std::int64_t>> snapshots_;
   std::optional<OpenTransaction> open_;
   std::optional<OpenLoad> load_;
 };
