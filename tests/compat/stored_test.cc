@@ -159,6 +159,22 @@ TEST(StoredBlobs, OpenWholeAndSurviveCompaction) {
   database.Verify().value();
 }
 
+// The database was created while its clock was a year behind, so its time lags by that year.
+TEST(StoredTime, ContinuesInTheDirectoryAndInARestore) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("time-739b450", directory.path()));
+  const std::string root = directory.path() + "/";
+  RestoreArchive(OpenDirectoryStore(root + "archive").value(), root + "restored").value();
+  for (const char* name : {"db", "restored"}) {
+    SCOPED_TRACE(name);
+    const Database database = Database::Open(root + name, {.read_only = true}).value();
+    ExpectHolds(database, {{"until 2100", "lives"}});
+    Iterator rows = database.NewIterator();
+    rows.SeekToFirst();
+    EXPECT_EQ(rows.expires(), std::chrono::sys_days(std::chrono::year(2100) / 1 / 1));
+  }
+}
+
 // Counts the tables and blob files that have a dictionary.
 int FilesWithFeature(const std::string& directory, std::uint32_t feature) {
   int count = 0;

@@ -119,6 +119,8 @@ class ExpiryRun {
     engine_.scheduler().Advance(milliseconds(random_.Below(20)));
     engine_.scheduler().RunUntilIdle();
     engine_.clock().StepWall(-std::chrono::days(365));
+    // As the next tick does. Otherwise a second step and a kill could undo the correction.
+    engine_.engine().core().state.tree.StoreTime();
   }
 
   void Reopen() {

@@ -27,16 +27,13 @@ Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest&
 }
 
 // A base without a time has the wall clock's. Two readings then confirm the earlier of them.
-TimeRecord TimeOfBase(const ArchiveBase& base, const VersionEdit& tree, const Clock& clock) {
-  return tree.time.value_or(TimeRecord::OfWallTime(std::min(base.written_at, clock.UnixNow())));
-}
-
 Result<void> Replay::WriteTree(const ArchiveBase& base, VersionEdit tree) {
   versions_ =
       VersionSet::Fresh(environment_.files, directory_,
                         std::make_shared<TableDirectory>(environment_.files, directory_, nullptr));
   if (!environment_.retention) {
-    versions_->set_time(TimeOfBase(base, tree, environment_.scheduler->clock()));
+    const UnixTime confirmed = std::min(base.written_at, environment_.scheduler->clock().UnixNow());
+    versions_->set_time(tree.time.value_or(TimeRecord::OfWallTime(confirmed)));
   }
   tree.time.reset();
   return versions_->StartManifestFrom(tree);

@@ -16,9 +16,6 @@ namespace firn {
 // kCorruption unless the edit has exactly the base's files.
 Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest& manifest);
 
-// Returns the time by which the keys of a base expire.
-TimeRecord TimeOfBase(const ArchiveBase& base, const VersionEdit& tree, const Clock& clock);
-
 class Replay {
  public:
   // `environment.files` must have the tables in `directory`.

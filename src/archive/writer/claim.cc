@@ -45,16 +45,17 @@ Result<std::vector<ArchivedFile>> ReadCopies(const RecordFile& record, const std
   return copies;
 }
 
-// The writes that the directory lacks have expiry times in their writer's time.
-Result<void> ContinueTimeOfSuccessor(const ArchiveStore& store, const ArchiveSurvey& survey,
-                                     Engine& engine) {
-  if (!survey.is_manifest_of_successor || survey.base() == nullptr) {
+// The writes that the directory lacks have expiry times in their writer's time, which lags behind
+// this directory's if that writer has seen its clock corrected since.
+Result<void> FollowEarlierTime(const ArchiveStore& store, const ArchiveSurvey& survey,
+                               Engine& engine) {
+  if (survey.base() == nullptr) {
     return {};
   }
   FIRN_TRY_ASSIGN(const VersionEdit tree, DecodeTree(store, *survey.manifest));
-  const TimeRecord time = TimeOfBase(*survey.base(), tree, engine.clock());
-  if (time.offset != engine.WallOffset()) {
-    engine.ContinueTime(time);
+  if (tree.time &&
+      ElapsedTime(engine.clock(), tree.time).Now() + kClockTolerance < engine.UnixNow()) {
+    engine.ContinueTime(*tree.time);
   }
   return {};
 }
@@ -344,7 +345,7 @@ Result<Shortfall> Claim::Fence(Scheduler& scheduler) {
 Result<void> Claim::CatchUp(Engine& engine, Scheduler& scheduler) {
   Advance(Stage::kBehind, Stage::kCatchingUp);
   FIRN_TRY_ASSIGN(const Shortfall shortfall, Fence(scheduler));
-  FIRN_TRY(ContinueTimeOfSuccessor(store_, standing_.survey, engine));
+  FIRN_TRY(FollowEarlierTime(store_, standing_.survey, engine));
   Lineage& lineage = record_.current.lineage;
   SequenceNumber position = lineage.shared.last_sequence();
   record_.current.common.reset();

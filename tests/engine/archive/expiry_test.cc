@@ -50,16 +50,16 @@ TEST_F(ArchivedExpiry, FollowsACorrectionBetweenTwoRuns) {
   ExpectKeyToLiveForADay();
 }
 
-TEST_F(ArchivedExpiry, ADirectoryThatCatchesUpTakesItsSuccessorsTime) {
-  machine_.Close().value();
-  TestArchive successor = machine_.Beside();
-  successor.Open().value();
+TEST_F(ArchivedExpiry, ARestoredDirectoryThatCatchesUpTakesTheWritersTime) {
+  TestArchive standby = machine_.Beside();
+  RestoreFromArchive(standby.environment(), standby.CurrentSetup(), kTestDirectory, {},
+                     RestoredTables::kDownloaded)
+      .value();
   machine_.scheduler->SetWallClockError(0h);
-  successor.database.Put("later", "value", {.expire_after = 24h}).value();
-  successor.Close().value();
-  machine_.scheduler->manual_clock().Reboot();
-  machine_.Open().value();
-  EXPECT_EQ(ContentOf(machine_.database).value(), (Content{{"key", "value"}, {"later", "value"}}));
+  machine_.database.Put("later", "value", {.expire_after = 24h}).value();
+  machine_.Close().value();
+  standby.Open().value();
+  EXPECT_EQ(ContentOf(standby.database).value(), (Content{{"key", "value"}, {"later", "value"}}));
 }
 
 }  // namespace firn::archive_testing::expiry
