@@ -11,7 +11,7 @@ namespace firn::cli {
 constexpr const char* kIncrementHelp =
     R"(  firn increment visits
   firn increment stock:7 -3
-  firn increment --data app.db --create --ttl 1m requests:ann
+  firn increment --ttl 10m requests:ann
 
 The value is a 64-bit integer as decimal text, and a missing key counts as 0. The command changes
 nothing if the value is anything else, or if the sum would overflow. --ttl applies only if the

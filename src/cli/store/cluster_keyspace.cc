@@ -174,7 +174,11 @@ Reply<Incremented> ClusterKeyspace::Increment(std::string_view key, std::int64_t
   mutation.mutable_add()->set_delta(number);
   mutation.mutable_add()->set_return_sum(true);
   SetLifetime(ttl, mutation);
-  FIRN_TRY_ASSIGN(const v1::CommitResponse response, client_.Call(request, options_));
+  Reply<v1::CommitResponse> reply = client_.Call(request, options_);
+  if (!reply && reply.error().cause == rpc::Cause::kInvalidAdd) {
+    return InvalidRequest(reply.error().context);  // As in a directory.
+  }
+  FIRN_TRY_ASSIGN(const v1::CommitResponse response, std::move(reply));
   if (response.sums().empty()) {
     return client::Failure{client::FailureKind::kServer,
                            "the increment was applied, but the response lacks its sum"};

@@ -44,7 +44,7 @@ Reply<std::uint64_t> Store::Count(const KeySpan& keys, Staleness staleness) {
 
 Reply<Incremented> Store::Increment(std::string_view /*key*/, std::int64_t /*number*/,
                                     Ttl /*ttl*/) {
-  return InvalidRequest("etcd's API cannot add to a value; omit --etcd, or use 'firn cas'");
+  return InvalidRequest("etcd's API cannot add to a value; omit --etcd");
 }
 
 Reply<std::chrono::milliseconds> Store::Now() { return MonotonicClock().UnixNow(); }
