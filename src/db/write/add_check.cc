@@ -64,6 +64,10 @@ AddCheck::AddCheck(const EngineSetup& setup, const CurrentView& view, std::strin
 void AddCheck::ReadValues() {
   ++reads_;
   needs_values_ = false;
+  if (std::string_view rest = operations_; DecodeOperation(rest).has_value() && rest.empty()) {
+    static_cast<void>(ValueOf(keys_.front(), Role::kWriter));  // A lone add needs nothing else.
+    return;
+  }
   static_cast<void>(Run(Role::kWriter, /*pins_values=*/false));
 }
 
