@@ -15,13 +15,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The cluster level allows no blob files. Checking references to them would read the tail too.
+// The values stay in the tables. Checking references to blob files would read the tail too.
 TEST(ColdSnapshot, ALeaderHealsTheTailOfAnOpenTableWhenItsSnapshotIsRejected) {
   ArchivedCluster cluster(3, 1);
   TestReplica& leader = cluster.leader();
   TestReplica& away = cluster.follower();
   away.Kill();
-  cluster.Fill(200, 1'000, "new");
+  cluster.Fill(500, 400, "new");
   cluster.StepFor(1s);
   leader.machine().engine().CompactRange({}).value();
   cluster.StepFor(3s);
@@ -32,10 +32,15 @@ TEST(ColdSnapshot, ALeaderHealsTheTailOfAnOpenTableWhenItsSnapshotIsRejected) {
     FlipBit(leader, path, ContentOf(leader, path).size() - 100);
   }
 
+  cluster.configure_archive = [](ArchiveSetup& archive) {
+    archive.open_store = [](const std::string&) -> Result<std::shared_ptr<ObjectStore>> {
+      return Error{ErrorCode::kUnsupported, "no loans"};
+    };
+  };
   away.Start();
   cluster.ExpectSame(away.id().value);
   ASSERT_EQ(away.warnings.size(), 2U) << "one snapshot is rejected";
-  EXPECT_TRUE(away.warnings[0].starts_with("cannot borrow")) << "the level allows no loans";
+  EXPECT_TRUE(away.warnings[0].starts_with("cannot borrow"));
   EXPECT_NE(away.warnings[1].find("is damaged"), std::string::npos);
   EXPECT_EQ(away.installs(), 1U);
   EXPECT_EQ(&cluster.leader(), &leader);

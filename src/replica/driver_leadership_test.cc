@@ -203,6 +203,7 @@ TEST(RemovedLeader, AppendsNothingThatWouldBlockTheLastVoter) {
   last.Start();
   cluster.cut.clear();
   removed.driver().PeerUnreachable(last.id());
+  removed.driver().TransferLeadership(removed.id());  // It may have lost its leader already.
   ASSERT_TRUE(cluster.StepUntil([&] { return removed.driver().is_leader(); }));
   cluster.Step();  // Its first entry arrives, and nothing after that.
   cluster.cut = {{removed.id(), last.id()}};

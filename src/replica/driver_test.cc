@@ -116,6 +116,7 @@ TEST(Driver, RejectsCommandsWhenTheQueueIsFull) {
   const ExpectedLimit limit(Limit::kWriteQueue);
   TestCluster cluster(3, 3);
   TestReplica& leader = ElectLeader(cluster);
+  cluster.Steps(20);  // The level rises.
   Client client;
   const std::string large(std::size_t{1} << 20, 'x');
   int refused = 0;

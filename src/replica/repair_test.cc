@@ -33,6 +33,9 @@ class RepairTest : public testing::Test {
     for (int i = 0; i < 12; ++i) {
       Put("key" + std::to_string(i), std::to_string(i) + std::string(500, 'v'));
     }
+    for (int i = 0; i < 3; ++i) {  // A start reads the last block, which has the cluster level.
+      Put("tail" + std::to_string(i), std::string(500, 'v'));
+    }
     Put("precious", kPrecious);
     cluster_.Steps(20);
     for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {

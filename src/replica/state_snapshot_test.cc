@@ -272,7 +272,7 @@ TEST_F(ResumedFetch, DoesNotReuseACorruptFile) {
     ASSERT_EQ(stores.size(), 2u);
     const std::string path = "/node/" + stores.back();
     for (const std::string& name : away_.disk().List(path).value()) {
-      if (name.ends_with(".sst")) {
+      if (name.ends_with(".sst") || name.ends_with(".blob")) {
         FlipByte(away_.disk(), JoinPath(path, name), 100);
       }
     }

@@ -24,7 +24,7 @@ TEST(ReplicaStateFormat, RoundTripsAndRejectsMalformedInput) {
   stamped.stamp = {.era = 3, .time = std::chrono::milliseconds(1'800'000'000'000)};
   EXPECT_EQ(DecodeReplicaState(Encode(stamped)).value(), stamped);
   std::string newer = bytes;
-  newer[0] = 8;
+  newer[0] = 9;
   EXPECT_EQ(DecodeReplicaState(newer).error().code, ErrorCode::kUnsupported);
 }
 
