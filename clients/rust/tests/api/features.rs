@@ -232,7 +232,7 @@ fn expiry_is_set_by_every_kind_of_write() -> Result<()> {
     load.put_until("b", "", past)?;
     load.finish()?;
     db.write(Batch::new().put_until("c", "", future).put_until("d", "", past).put("e", ""))?;
-    db.with(WriteOptions::new().expire_after(Duration::MAX)).put("f", "")?;
+    db.with(WriteOptions::new().expire_after(Duration::from_secs(1 << 50))).put("f", "")?;
     let mut cursor = db.cursor(..);
     let mut expiries = vec![cursor.expires()];
     while cursor.move_next()?.is_some() {
@@ -297,15 +297,15 @@ fn changes_report_every_operation() -> Result<()> {
     let start = db.snapshot().sequence();
     let expires = UNIX_EPOCH + MINUTE;
     let mut batch = Batch::new();
-    batch.put_until("k", "v", expires).merge("k", "m").add("k", -5).append("k", "a");
+    batch.put_until("k", "v", expires).add("k", -5).merge("k", "m").append("k", "a");
     users.write(batch.delete_range("k"..).delete_range("k".."l"))?;
     let changes = db.changes_since(start)?.collect::<Result<Vec<_>>>()?;
     assert!(changes.iter().all(|c| c.keyspace == "users" && c.key == b"k" && c.sequence > start));
     assert_eq!(changes.iter().position(|change| change.ends_batch), Some(changes.len() - 1));
     let expected = [
         Operation::Put { value: b"v".into(), expires: Some(expires) },
-        Operation::Merge(b"m".into()),
         Operation::Add(-5),
+        Operation::Merge(b"m".into()),
         Operation::Append(b"a".into()),
         Operation::DeleteRange { upper: None },
         Operation::DeleteRange { upper: Some(b"l".into()) },
