@@ -104,9 +104,6 @@ class DatabaseWriterTest : public testing::Test {
       mutation.span = Key(mutation.span.start);
       mutation.value = Keep(std::string(random.Below(3) == 0 ? 400 : 1, '1'));
     }
-    if (mutation.kind == kAdd) {
-      mutation.add_mode = static_cast<Mutation::AddMode>(random.Below(3));
-    }
     return random.Below(2) == 0 ? mutation : Expiring(mutation, 1s * (1 + random.Below(20)));
   }
   Span RandomSpan(Random& random) {
@@ -797,6 +794,10 @@ TEST_F(DatabaseWriterTest, ReplicasAgreeWhateverTheirCompactionsAndCrashes) {
     for (; !reads.empty() && random.Below(3) > 0; reads.pop_front()) {
       reads.front().value_bytes_max = 1000;
       reads.front().mutations = {RandomMutation(random), RandomMutation(random)};
+      for (Mutation& mutation : reads.front().mutations) {
+        mutation.add_mode =
+            static_cast<Mutation::AddMode>(mutation.kind == kAdd ? random.Below(3) : 0);
+      }
       commands.push_back(CommitOf(reads.front()));
     }
     const std::vector<Outcome> outcomes = ApplyGroup(commands);
