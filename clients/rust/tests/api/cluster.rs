@@ -194,7 +194,9 @@ fn transact_never_forgets_a_panic() {
 fn threads_scan_and_write_in_one_transaction() -> Result<()> {
     let node = Node::start();
     let db = node.open();
-    fill(&db)?;
+    let mut batch = Batch::new();
+    (0..1000_u16).for_each(|number| _ = batch.put(number.to_be_bytes(), "0"));
+    db.write(&batch)?;
     for _ in 0..10 {
         db.transact(|transaction| {
             thread::scope(|threads| {
