@@ -170,6 +170,7 @@ TEST(Concurrent, ACloseThatCatchesUpCancelsARunningSalvage) {
   options.block_bytes = 1 << 10;
   options.compression = Compression::kNone;
   options.level0_tables_max = 2;
+  options.durability = Durability::kProcess;  // So that Close has to sync.
   options.sync_interval = milliseconds(0);
   options.wal_append = WalAppend::kWrite;
   TestEngine test;

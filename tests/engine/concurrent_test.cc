@@ -40,6 +40,7 @@ Options TinyOptions() {
   options.level0_bytes_max = 64 << 10;
   options.level_ratio = 3;
   options.background_threads = 8;
+  options.durability = Durability::kProcess;
   options.sync_interval = std::chrono::milliseconds(5);
   return options;
 }
@@ -55,9 +56,13 @@ std::uint64_t NumberIn(std::string_view value) {
 
 class Crowd {
  public:
-  explicit Crowd(WalAppend way) {
+  explicit Crowd(WalAppend way, Durability durability = Durability::kProcess)
+      : batches_(durability == Durability::kDisk ? 300
+                 : IsSample()                    ? 3'000
+                                                 : 8'000) {
     Options options = TinyOptions();
     options.wal_append = way;
+    options.durability = durability;
     database_.emplace(Database::Open(directory_ / "db", options).value());
   }
 
@@ -89,8 +94,7 @@ class Crowd {
     Random random(static_cast<std::uint64_t>(writer) + 1);
     const std::string padding(60, 'p');
     WriteBatch batch;
-    const std::uint64_t batches = IsSample() ? 3'000 : 8'000;
-    for (std::uint64_t number = 1; number <= batches && !HasFailed(); ++number) {
+    for (std::uint64_t number = 1; number <= batches_ && !HasFailed(); ++number) {
       const int group = static_cast<int>(random.Below(kGroups / kWriters)) * kWriters + writer;
       batch.Clear();
       for (int key = 0; key < kKeysPerGroup; ++key) {
@@ -245,6 +249,7 @@ class Crowd {
   }
   bool HasFailed() const { return failed_.load(); }
 
+  const std::uint64_t batches_;  // For each writer.
   TemporaryDirectory directory_;
   std::optional<Database> database_;
   std::array<std::atomic<std::uint64_t>, kGroups> acknowledged_{};
@@ -259,6 +264,10 @@ TEST(Concurrent, BatchesAreAtomicAndReadsMonotonicWithAWrittenLog) {
 
 TEST(Concurrent, BatchesAreAtomicAndReadsMonotonicWithAMappedLog) {
   Crowd(WalAppend::kMapped).Run();
+}
+
+TEST(Concurrent, BatchesAreAtomicAndReadsMonotonicAtTheDefaultDurability) {
+  Crowd(WalAppend::kAuto, Options().durability).Run();
 }
 
 TEST(Concurrent, WritersReadTheirOwnWrites) {
