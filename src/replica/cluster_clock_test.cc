@@ -222,6 +222,7 @@ TEST(ClusterClock, ADayOfDowntimeIsConfirmedByTheUptimeOrByAWitness) {
     ExpiringCluster cluster(3);
     cluster.Restart(/*reboots=*/false, 1s, {}, is_synchronized);
     cluster.PutFor("hour", 1h);
+    cluster.Wait(3s);  // The leader asks its kernel once per election timeout.
     cluster.Restart(reboots, 24h, {}, is_synchronized);
     EXPECT_FALSE(cluster.Has(cluster.follower(), "hour"));
     EXPECT_EQ(cluster.Unconfirmed() > 23h, reboots && !is_synchronized) << reboots;
