@@ -90,6 +90,9 @@ class ExpiryRun {
     return UnixTimeOf(time) - engine_.clock().wall_error();
   }
 
+  // As the next tick does. Otherwise a kill would bring back a gap, for a later step to act on.
+  void StoreTime() { engine_.engine().core().state.tree.StoreTime(); }
+
   void StepClock() {
     constexpr std::array<std::chrono::hours, 5> kErrors = {-8760h, -1h, 0h, 1h, 8760h};
     engine_.SetWallClockError(kErrors[random_.Below(kErrors.size())]);
@@ -103,6 +106,7 @@ class ExpiryRun {
     engine_.clock().Reboot();
     engine_.Open(options_).value();
     engine_.engine().CompactLevel(0).value();
+    StoreTime();
   }
 
   // Nothing is written meanwhile, and afterwards the model must hold as before.
@@ -119,8 +123,7 @@ class ExpiryRun {
     engine_.scheduler().Advance(milliseconds(random_.Below(20)));
     engine_.scheduler().RunUntilIdle();
     engine_.clock().StepWall(-std::chrono::days(365));
-    // As the next tick does. Otherwise a second step and a kill could undo the correction.
-    engine_.engine().core().state.tree.StoreTime();
+    StoreTime();
   }
 
   void Reopen() {
