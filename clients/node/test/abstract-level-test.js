@@ -19,7 +19,7 @@ suite({
   factory: (options) => new FirnLevel(path.join(folder, String(++count)), options)
 })
 
-const db = new FirnLevel(path.join(folder, 'keyspaces'))
+const db = new FirnLevel(path.join(folder, 'keyspaces'), { durability: 'process' })
 
 // The suite needs a synchronous factory, which db.keyspace() is not.
 suite({ test, factory: (options) => new FirnKeyspace(db, String(++count), options) })
