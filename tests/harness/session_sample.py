@@ -122,3 +122,56 @@ class ExchangeSample:
         assert [self._send(node, number) for number in range(len(self.revisions))] == self.revisions
         read = DatabaseCalls(node).read({"keyspace": {}, "key": self._key()})
         assert sum(int(entry.value) for entry in read.results[0].entries) == 2 * len(self.revisions)
+
+
+@dataclasses.dataclass
+class IncrementSample:
+    """Each round has an increment, and a list with sums and failed adds. It needs cluster level 10."""
+    session: int
+    rounds: int = 0
+
+    @classmethod
+    def open(cls, node: Any) -> IncrementSample:
+        sample = cls(SessionSample.open(node).session)
+        DatabaseCalls(node).commit({}, {"put": {"key": sample._key("sum"), "value": b" +100\n"}},
+                                   {"put": {"key": sample._key("text"), "value": b"text"}})
+        return sample
+
+    def _key(self, name: str) -> bytes:
+        return f"session/{self.session}/{name}".encode()
+
+    def _add(self, name: str, delta: int, return_sum: bool = True) -> dict[str, Any]:
+        return {"keyspace": {},
+                "add": {"key": self._key(name), "delta": delta, "return_sum": return_sum}}
+
+    def _send(self, node: Any, number: int) -> None:
+        before = 100 + 10 * number
+        assert DatabaseCalls(node).call(
+            "Commit", mutations=[self._add("sum", 1)],
+            request_id={"session": self.session, "sequence": 2 * number + 1}).sums == [before + 1]
+        commits = [[self._add("sum", -1000)], [self._add("text", 1)], [self._add("sum", -2**63)],
+                   [self._add("sum", 1000, False), self._add("sum", 9)]]
+        request = database_pb2.ExchangeRequest(
+            commits=[{"mutations": each} for each in commits],
+            request_id={"session": self.session, "sequence": 2 * number + 2})
+        with grpc.insecure_channel(node.addresses["client"],
+                                   [("grpc.use_local_subchannel_pool", 1)]) as channel:
+            response, = database_pb2_grpc.DatabaseServiceStub(channel).Exchange(
+                request, timeout=SECONDS_MAX)
+        first, text, overflow, last = response.commits
+        assert (first.response.sums, last.response.sums) == ([before - 999], [before + 10])
+        assert '/text": its value is not' in text.failure.message
+        assert '/sum": the sum would overflow' in overflow.failure.message
+
+    def write(self, node: Any) -> None:
+        self.rounds += 1
+        self.check_retries(node)
+
+    def check_retries(self, node: Any) -> None:
+        for number in range(self.rounds):
+            self._send(node, number)
+        self.check_sum(node)
+
+    def check_sum(self, node: Any) -> None:
+        read = DatabaseCalls(node).read({"keyspace": {}, "key": self._key("sum")})
+        assert int(read.results[0].entries[0].value) == 100 + 10 * self.rounds
