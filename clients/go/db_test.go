@@ -78,7 +78,7 @@ func TestKeysExpireAsTheirWriteOrKeyspaceSays(t *testing.T) {
 		{firn.ExpireAt(now.Add(3 * year)), now.Add(3 * year)}, {firn.NeverExpire(), time.Time{}},
 		{firn.ExpireAt(time.Time{}), time.Time{}},
 	} {
-		must(t, k.Put(ctx, "key", nil, c.expiry))
+		must(t, k.Put(ctx, "key", []byte("0"), c.expiry))
 		must(t, k.Add(ctx, "key", 1, firn.ExpireAfter(9*year)))
 		if entry, err := k.GetEntry(ctx, "key"); err != nil || entry.Expires.Sub(c.want).Abs() > year/2 {
 			t.Errorf("case %d has %+v and %v, want the expiry %v", i, entry, err, c.want)
@@ -96,7 +96,7 @@ func TestOwnWritesShowTheExpiryThatTheyWillHave(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	ctx, db := t.Context(), firntest.Open(t)
 	for _, k := range []*firn.Keyspace{db.Keyspace, openKeyspace(t, db, "sessions", firn.ExpireAfter(year))} {
-		must(t, k.Put(ctx, "kept", nil, firn.ExpireAfter(5*year)))
+		must(t, k.Put(ctx, "kept", []byte("0"), firn.ExpireAfter(5*year)))
 		var shown []firn.Entry
 		must(t, k.Transact(ctx, func(tx *firn.Tx) error {
 			tx.Put("default", nil)
