@@ -88,11 +88,18 @@ void ClusterClock::ReceiveReport(NodeId from, std::string_view bytes) {
   }
   reading.received_at = now;
 
-  // The record is from within the round trip, and the best reading so far says from when.
   std::optional<TimeRecord> reported = DecodeTimeRecord(in.rest());
   if (reported && logged_ && reported->boot == logged_->boot && reported->boot != boot_) {
-    const Time middle = (reading.offsets.low + reading.offsets.high) / 2;
-    reported->since_boot = std::clamp(wall - middle, sent, now);
+    // The record is from within the round trip. The clocks say from when, or else the record so
+    // far. The end of the trip is the safe guess, because keys then only live longer.
+    const std::optional<Offsets> agreed = Agree(setup_.clock.ExactUnixNow() - now);
+    Time made_at = now;
+    if (agreed && agreed->low == agreed->high) {
+      made_at = reported->wall() - agreed->low;
+    } else if (record_ && record_->boot == boot_) {
+      made_at = record_->since_boot + reported->confirmed - record_->confirmed;
+    }
+    reported->since_boot = std::clamp(made_at, sent, now);
     reported->boot = boot_;
     record_ = reported;
     awaits_report_until_ = 0;
@@ -152,13 +159,13 @@ void ClusterClock::FollowLog() {
 
 void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
   // Where the clocks disagree, take the expected time. After a reboot, that is the earlier clock's,
-  // unless it has gone back.
+  // unless it has gone back by more than a slow round trip explains.
   const Time low = reading.since_boot + agreed.low;
   const Time high = reading.since_boot + agreed.high;
   Time expected = low;
   if (record_ && record_->boot == boot_) {
     expected = record_->wall() + reading.since_boot - record_->since_boot;
-  } else if (record_ && low < record_->wall()) {
+  } else if (record_ && low + kReadingAgeMax < record_->wall()) {
     expected = high;
   }
   reading.wall = std::clamp(expected, low, high);
