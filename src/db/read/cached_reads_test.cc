@@ -62,7 +62,7 @@ TEST_F(CachedReadsTest, GivesUpInsteadOfReadingTheDiskAndCountsNoGet) {
 TEST_F(CachedReadsTest, BoundsItsBytesAndItsMergedKeys) {
   WriteBatch batch;
   batch.Put("large", std::string(CachedReads::kBytesMax / 2, 'v'));
-  batch.Add("sum", 2);
+  batch.Append("sum", "2");  // An add would leave a plain value.
   test_.Put("sum", "1").value();
   test_.engine().Flush().value();
   test_.Write(batch).value();
@@ -74,7 +74,7 @@ TEST_F(CachedReadsTest, BoundsItsBytesAndItsMergedKeys) {
   EXPECT_EQ(Read(sums), Outcome::kNeedsSnapshot);
   const Snapshot snapshot = test_.engine().TakeSnapshot();
   ASSERT_EQ(Read(sums, &snapshot), Outcome::kRead);
-  EXPECT_EQ(reads_[0].value, "3");
+  EXPECT_EQ(reads_[0].value, "12");
   sums.emplace_back("sum");
   EXPECT_EQ(Read(sums, &snapshot), Outcome::kGaveUp);
 }
