@@ -219,6 +219,7 @@ class EngineRun {
   // Without a log, unflushed writes survive only a clean close.
   void Reopen() {
     const bool kill = random_.OneIn(2);
+    const bool reboots = random_.OneIn(2);
     run_.Detach();
     if (kill && options_.wal && options_.durability == Durability::kDisk) {
       Random survival(count_);  // The history must not depend on the options.
@@ -227,7 +228,7 @@ class EngineRun {
       engine_.CrashByKill();
     } else {
       model_.Require(engine_.Close(), "close");
-      if (random_.OneIn(2)) {
+      if (reboots) {
         engine_.clock().Reboot();
       }
     }
