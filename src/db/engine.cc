@@ -109,6 +109,9 @@ Result<void> Engine::SetOptions(const MutableOptions& changed) {
   options.memtable_bytes = state.memory->memtable_bytes();
   ApplyChanges(changed, options);
   FIRN_TRY(CheckOptions(options));
+  if (changed.durability == Durability::kDisk && !options.wal && !options.in_memory) {
+    return Error{ErrorCode::kInvalidArgument, "option durability cannot be kDisk with wal off"};
+  }
   if (changed.memory_budget_bytes || changed.memtable_bytes) {
     state.memory->Resize(options.memory_budget_bytes, options.memtable_bytes);
   }

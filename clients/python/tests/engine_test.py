@@ -530,6 +530,16 @@ def test_the_default_durability_suits_other_options(tmp_path: os.PathLike[str], 
         assert database.increment("n") == 3
 
 
+def test_a_database_without_a_log_refuses_to_promise_the_disk(tmp_path: os.PathLike[str]) -> None:
+    with firn.open(tmp_path, wal=False) as database:
+        with pytest.raises(firn.InvalidArgument, match="wal off"):
+            database.set_options(durability="disk")
+        database.set_options(auto_compaction=False)
+        database.set_options(durability="process")
+    with firn.open(tmp_path, in_memory=True) as database:
+        database.set_options(durability="disk")
+
+
 def test_threads_get_distinct_sums(database: firn.Database) -> None:
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         assert sorted(pool.map(database.increment, ["n"] * 400)) == list(range(1, 401))
