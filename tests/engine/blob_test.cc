@@ -427,6 +427,7 @@ TEST_F(Blobs, ThatAreInTablesMoveWhenCompacted) {
   test_.Put("b", expected_["b"] = Document(1'500'000)).value();
   engine().CompactRange({}).value();
   EXPECT_TRUE(engine().BlobFiles().empty());
+  test_.Close().value();
   test_.set_separates_values(true);
   Open();
   engine().CompactRange({}).value();

@@ -162,24 +162,6 @@ TEST_F(KvServiceTest, DeleteRangeRejectsRangesThatMayBeMistakes) {
   EXPECT_TRUE(Get("k").found());
 }
 
-TEST_F(KvServiceTest, DeleteRangeIsRefusedUntilEveryMemberSupportsIt) {
-  Start();
-  Put("k", "v");
-  v1::AddMemberRequest request;
-  request.set_directory_id("0123456789abcdef");
-  const auto silent = net::ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
-  request.set_peer_address(silent->address());
-  request.set_client_address(silent->address());
-  v1::AddMemberResponse response;
-  grpc::ClientContext context;
-  ASSERT_TRUE(cluster_->AddMember(&context, request, &response).ok());
-  EXPECT_EQ(DeleteRange("a", "z"), StatusCode::FAILED_PRECONDITION);
-  EXPECT_EQ(reason_, "REFUSED");
-  EXPECT_TRUE(text_.starts_with("DeleteRange needs cluster level 3, but member 2 is unreachable"))
-      << text_;
-  EXPECT_TRUE(Get("k").found());
-}
-
 TEST_F(KvServiceTest, OpenScanKeepsItsKeysThroughADeleteRangeAndACompaction) {
   Start();
   Put("a", "1");

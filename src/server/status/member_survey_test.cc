@@ -28,7 +28,7 @@ class MemberSurveyTest : public testing::Test {
 
   ManualClock clock_;
   NodeReport report_ = ReportOfALeader();
-  Result<MemberSummary> reply_ = MemberSummary{.version = "1"};
+  Result<MemberSummary> reply_ = MemberSummary{.version = "1", .window_ms = 1};
   std::vector<std::function<void()>> calls_;
   std::size_t posted_ = 0;
   MemberSurvey survey_{{.clock = clock_,
