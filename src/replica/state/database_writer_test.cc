@@ -792,7 +792,7 @@ TEST_F(DatabaseWriterTest, ReplicasAgreeWhateverTheirCompactionsAndCrashes) {
     reads.push_back(ReadOf(RandomSpan(random)));
     std::vector<Command> commands = {CommitOf({})};
     for (; !reads.empty() && random.Below(3) > 0; reads.pop_front()) {
-      reads.front().value_bytes_max = 1000;
+      reads.front().value_bytes_max = 500;
       reads.front().mutations = {RandomMutation(random), RandomMutation(random)};
       for (Mutation& mutation : reads.front().mutations) {
         mutation.add_mode =
