@@ -174,8 +174,13 @@ void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
     return;
   }
   record_ = Advance(*record_, reading);
-  if (record_->confirmed + kAgreementTolerance < applied().time_floor) {  // The machine was paused.
-    record_->confirmed = applied().time_floor;
+  // The leader has seen time pass that is a gap here, or that a pause has hidden from this machine.
+  if (const auto lag = std::chrono::floor<UnixTime>(applied().time_floor - record_->confirmed);
+      lag > kAgreementTolerance) {
+    record_->confirmed += lag;
+    record_->gap -= std::min(lag, record_->gap);
+    record_->witnessable_gap = std::min(record_->witnessable_gap, record_->gap);
+    record_->standing_gap = std::min(record_->standing_gap, record_->gap);
     record_ = Advance(*record_, reading);
   }
   // Release 0.6.0 knows no offset, so a step forward hides keys, as a gap does.
