@@ -35,11 +35,11 @@ class Clocks : public testing::Test {
 
   ManualClock& clock() { return test_.clock(); }
   void Open() { test_.Open(options_).value(); }
-  void Create() {
+  void Create(milliseconds lifetime = kLifetime) {
     Open();
     Database database = test_.Handle();
     for (std::uint64_t i = 0; i < kKeys; ++i) {
-      database.Put(std::to_string(i), "1000", {.expire_after = kLifetime}).value();
+      database.Put(std::to_string(i), "1000", {.expire_after = lifetime}).value();
     }
     database.CompactRange().value();
   }
@@ -288,11 +288,11 @@ TEST_F(Clocks, AReplicasStoreGetsNoTimeOfItsOwn) {
 }
 
 TEST_F(Clocks, NoKeyExpiresInASnapshot) {
-  Create();
+  Create(1min);
   Database database = test_.Handle();
   std::optional<Snapshot> snapshot = database.TakeSnapshot();
   database.Put("7", "renewed", {.expire_after = kYear}).value();
-  clock().Advance(kLifetime);
+  Run(1min);
   database.CompactRange().value();
   const ReadOptions options{.snapshot = &*snapshot};
   const std::string_view keys[] = {"7", "8"};
