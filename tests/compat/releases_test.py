@@ -43,7 +43,7 @@ def test_the_last_release_is_in_the_release_check_and_the_first_upgrade() -> Non
     version, commit = RELEASED[0]
     assert (version, commit) == (releases.LAST_RELEASE, releases.LAST_COMMIT)
     assert (HERE / f"cluster-{version}.tar.xz").exists()
-    assert f"upgrade extended -k {version})" in (ROOT / "tests/cluster/CMakeLists.txt").read_text()
+    assert "build(LAST_RELEASE)" in (ROOT / "tests/cluster/upgrade_test.py").read_text()
 
 
 def test_each_step_that_the_released_manual_needs_is_a_break_in_the_changelog(tmp_path):
