@@ -203,8 +203,7 @@ void StateMachine::SetTime(const GroupHeader& header, Group& group) {
       recent_changes_->set_wall_offset(state_.wall_offset());
     }
     // Expired keys return, or all expiry times move. The followers' copies show neither (I-R47).
-    if (state_.time < before ||
-        std::chrono::abs(state_.wall_offset() - offset_before) > ClusterTime::kIgnoredStep) {
+    if (state_.time < before || state_.wall_offset() != offset_before) {
       database_->RestartChanges(group);
     }
     group.uncertainty = std::max(latest, state_.time) - state_.time;
