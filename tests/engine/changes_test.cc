@@ -137,7 +137,7 @@ TEST(Changes, ContinueAfterAKillButFailIfPowerLossDropsSeenWrites) {
     engine.CrashByKill();
     engine.Open(RetainingChanges()).value();
   }
-  engine.Put("unsynced", "1").value();
+  engine.Put("unsynced", "1", {.durability = Durability::kProcess}).value();
   EXPECT_EQ(Follow(engine.Handle(), seen), "/unsynced=1;");
   Random random(1);
   engine.CrashByPowerLoss(random, 0);
