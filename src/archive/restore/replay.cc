@@ -7,6 +7,21 @@
 #include "base/check.h"
 
 namespace firn {
+namespace {
+
+// A base without a time has the wall clock's. If that is later than this machine's, either clock
+// may be wrong. So only the earlier is confirmed, and a correction of this one is no downtime.
+TimeRecord ImpliedTime(const ArchiveBase& base, const Clock& clock) {
+  const UnixTime now = clock.UnixNow();
+  TimeRecord time = TimeRecord::OfWallTime(std::min(base.written_at, now));
+  if (now + kClockTolerance < base.written_at) {
+    time.stepped = now - base.written_at;
+    time.wall_state = TimeRecord::Wall::kBehind;
+  }
+  return time;
+}
+
+}  // namespace
 
 Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest& manifest) {
   const ArchiveBase& base = *manifest.base;
@@ -26,14 +41,12 @@ Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest&
   return tree;
 }
 
-// A base without a time has the wall clock's. Two readings then confirm the earlier of them.
 Result<void> Replay::WriteTree(const ArchiveBase& base, VersionEdit tree) {
   versions_ =
       VersionSet::Fresh(environment_.files, directory_,
                         std::make_shared<TableDirectory>(environment_.files, directory_, nullptr));
   if (!environment_.retention) {
-    const UnixTime confirmed = std::min(base.written_at, environment_.scheduler->clock().UnixNow());
-    versions_->set_time(tree.time.value_or(TimeRecord::OfWallTime(confirmed)));
+    versions_->set_time(tree.time.value_or(ImpliedTime(base, environment_.scheduler->clock())));
   }
   tree.time.reset();
   return versions_->StartManifestFrom(tree);

@@ -110,8 +110,11 @@ CapturedTree BaseSchedule::Capture(const BaseUploader& uploader, bool is_repair)
       .is_uploaded = [&uploader](const std::string& name) { return uploader.IsUploaded(name); },
       .now = Now()};
   BasePlan plan = planner_.Plan(tree_, request);
-  const TimeRecord time = time_ != nullptr ? time_->Record() : TimeRecord{};
-  plan.tree.time = time.offset != UnixTime{0} ? std::optional(time) : std::nullopt;
+  const TimeRecord time = time_ != nullptr ? time_->Record() : TimeRecord::OfWallTime({});
+  // Without a record, a restore takes `written_at` for the confirmed time of a right clock.
+  const bool is_implied = time.offset == UnixTime{0} && time.gap == UnixTime{0} &&
+                          time.wall_state == TimeRecord::Wall::kWitnessed;
+  plan.tree.time = is_implied ? std::nullopt : std::optional(time);
   captured_ = {installs_, backlog_.summary().committed_bytes, Now(), requests_, time.offset};
   return {.tree = tree_, .plan = std::move(plan), .mark = mark, .is_repair = is_repair};
 }

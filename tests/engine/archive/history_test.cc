@@ -198,6 +198,33 @@ TEST(ArchiveRetention, HistoryFromAClockThatWasBehindIsKept) {
   EXPECT_EQ(ReadNewestManifest(store).value()->horizon, 0U);
 }
 
+TEST(ArchiveRetention, AJobWithoutADiskLosesNothingToAWrongClock) {
+  for (const bool has_witness : {false, true}) {
+    for (const bool reboots : {false, true}) {
+      for (const auto error : {24h * 400, -24h * 400}) {
+        SCOPED_TRACE(testing::Message() << has_witness << reboots << error.count());
+        TestArchive machine;
+        machine.setup.options.retention = 24h * 14;
+        machine.scheduler->manual_clock().set_synchronized(has_witness);
+        machine.Open().value();
+        machine.database.Put("before", "", {.expire_after = 24h * 30}).value();
+        machine.Close().value();
+        for (int day = 1; day <= 7; ++day) {
+          const bool is_wrong = day == 3 || day == 4;
+          machine.scheduler->SetWallClockError(is_wrong ? error : 0h);
+          machine.scheduler->manual_clock().set_synchronized(has_witness && !is_wrong);
+          machine.UseDisk(std::make_shared<MemoryFileSystem>());
+          RunDailyJob(machine, day, reboots);
+        }
+        ArchiveStore store(machine.store);
+        EXPECT_EQ(ReadNewestManifest(store).value()->horizon, 0U);
+        machine.Open().value();
+        EXPECT_EQ(ContentOf(machine.database).value(), (Content{{"before", ""}, {"day", "7"}}));
+      }
+    }
+  }
+}
+
 TEST(ArchiveRetention, ADailyJobDeletesOldHistory) {
   for (const std::string_view witness : {"uptime", "kernel", "store"}) {
     const bool reboots = witness != "uptime";
