@@ -79,3 +79,7 @@ def test_times_are_right_once_a_clock_that_was_behind_is_corrected(
         restored.start().firn("put", "mark", "2")
         assert expiry_of("token", "--endpoints", restored.addresses["client"]) == LATER
         assert restored.firn("get", "voucher").stdout.strip() == "50"
+
+    run("repair", restored.data / "store-1", "--to", tmp_path / "salvaged", exit_code=3)
+    assert expiry_of("token", "--data", tmp_path / "salvaged") == LATER
+    assert expiry_of("voucher", "--data", tmp_path / "salvaged") == voucher

@@ -21,6 +21,7 @@
 #include "cli/store/plaintext_output.h"
 #include "db/recorded_options.h"
 #include "env/posix_file_system.h"
+#include "replica/state/replica_state.h"
 #include "server/stop_signals.h"
 
 namespace firn::cli {
@@ -95,6 +96,11 @@ int Report(const std::string& to, const RepairReport& report) {
   return kWithLosses;
 }
 
+std::optional<TimeRecord> TimeOfReplica(std::string_view state) {
+  const Result<ReplicaState> decoded = DecodeReplicaState(state);
+  return decoded ? decoded->time_record : std::nullopt;
+}
+
 int RunRepair(const std::string& from, const std::string& to) {
   const fs::path original = ResolvePath(from);
   if (RequireSource(from, PathKind::kNode)) {
@@ -126,7 +132,8 @@ int RunRepair(const std::string& from, const std::string& to) {
                                                      .to = target,
                                                      .seed = EntropySeed(),
                                                      .on_progress = std::ref(progress),
-                                                     .options = options});
+                                                     .options = options,
+                                                     .time_of_replica = TimeOfReplica});
   progress.End();
   if (report) {
     if (const std::string node = original.parent_path().string();

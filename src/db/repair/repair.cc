@@ -233,12 +233,23 @@ class Repairer {
     }
     FIRN_TRY(blobs_.Finish(edit_));
     versions_->set_recorded_options(known_.recorded_options);
-    versions_->set_time(known_.time);
+    versions_->set_time(TimeToContinue());
     FIRN_TRY(directory_.Commit(*versions_, edit_));
     return std::move(report_);
   }
 
  private:
+  // A store that was repaired before still has its replica state, but also a time of its own.
+  std::optional<TimeRecord> TimeToContinue() const {
+    const bool has_own_time = known_.time && known_.time->boot != 0;
+    if (!has_own_time && known_.live.replica_state && request_.time_of_replica) {
+      if (const auto time = request_.time_of_replica(*known_.live.replica_state)) {
+        return time;
+      }
+    }
+    return known_.time;
+  }
+
   TableOutput::Setup OutputSetup() const {
     return {.files = *request_.files,
             .tables = *tables_,

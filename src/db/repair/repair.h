@@ -16,9 +16,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "base/elapsed_time.h"
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -33,6 +36,8 @@ struct RepairRequest {
   // Called every few MiB with the table bytes read and the total. An error aborts the repair.
   std::function<Result<void>(std::uint64_t read, std::uint64_t all)> on_progress = nullptr;
   Options options{};  // For the tables that are rewritten.
+  // Finds the time by which the keys of a node's store expire, in its replica state.
+  std::function<std::optional<TimeRecord>(std::string_view state)> time_of_replica = nullptr;
 };
 
 struct RepairReport {
