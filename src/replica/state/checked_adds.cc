@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/state/checked_adds.h"
 
-#include <map>
+#include <algorithm>
+#include <cstddef>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -21,15 +24,30 @@ std::optional<UnixTime> ExpiryOfNewValue(const Mutation& mutation, UnixTime now)
   }
 }
 
+// All other writes wait meanwhile, and a commit may have a million adds. So one sort finds their
+// keys.
 class AddChecker {
  public:
   AddChecker(const EncodedMutations& mutations, const AddSetting& setting) : setting_(setting) {
-    mutations.ForEach([this](const Mutation& mutation) {
+    std::vector<std::pair<Key, std::size_t>> adds;
+    mutations.ForEach([&](const Mutation& mutation) {
+      has_range_delete_ = has_range_delete_ || mutation.span.is_range;
       if (mutation.kind == Mutation::Kind::kAdd) {
-        ++adds_left_[KeyOf(mutation)];
-        values_.try_emplace(KeyOf(mutation));
+        adds.emplace_back(KeyOf(mutation), adds.size());
       }
     });
+    std::ranges::sort(adds);
+    counter_of_add_.resize(adds.size());
+    counters_.reserve(adds.size());
+    verdict_.adds.reserve(adds.size());
+    for (const auto& [key, index] : adds) {
+      if (counters_.empty() || counters_.back().key != key) {
+        counters_.push_back({.key = key});
+        NoteUndeleted(counters_.back());
+      }
+      counters_.back().last_add = index;
+      counter_of_add_[index] = &counters_.back();
+    }
   }
 
   Result<void> Follow(Mutation mutation) {
@@ -37,12 +55,12 @@ class AddChecker {
       DeleteRange(mutation.span);
       return {};
     }
-    const auto adds_left = adds_left_.find(KeyOf(mutation));
-    if (adds_left == adds_left_.end() || adds_left->second == 0) {
+    Counter* const counter = CounterOf(mutation);
+    if (counter == nullptr || counter->last_add < verdict_.adds.size()) {
       return {};
     }
-    std::optional<MergeResult>& value =
-        values_.try_emplace(KeyOf(mutation), MergeResult{}).first->second;
+    NoteUndeleted(*counter);
+    std::optional<MergeResult>& value = counter->value;
     if (mutation.kind == Mutation::Kind::kDelete) {
       value = MergeResult{};
       return {};
@@ -58,7 +76,6 @@ class AddChecker {
       value = MergeResult{.expires = ExpiryOfNewValue(mutation, setting_.now)};
     }
     if (mutation.kind == Mutation::Kind::kAdd) {
-      --adds_left->second;
       Add(mutation, *value);
     } else {
       (value->bytes ? *value->bytes : value->bytes.emplace()).append(mutation.value);
@@ -71,16 +88,39 @@ class AddChecker {
  private:
   using Key = std::pair<std::uint32_t, std::string_view>;
 
+  struct Counter {
+    Key key;
+    std::size_t last_add = 0;            // Among the commit's adds.
+    std::optional<MergeResult> value{};  // Nullopt stands for the stored value, which is unread.
+  };
+
   static Key KeyOf(const Mutation& mutation) {
     return {mutation.span.keyspace, mutation.span.start};
   }
 
-  // Erasing the keys keeps many range deletes from visiting them again and again.
+  // Returns null if no add has the key.
+  Counter* CounterOf(const Mutation& mutation) {
+    if (mutation.kind == Mutation::Kind::kAdd) {
+      return counter_of_add_[verdict_.adds.size()];
+    }
+    const auto found = std::ranges::lower_bound(counters_, KeyOf(mutation), {}, &Counter::key);
+    return found != counters_.end() && found->key == KeyOf(mutation) ? &*found : nullptr;
+  }
+
+  void NoteUndeleted(Counter& counter) {
+    if (has_range_delete_) {
+      undeleted_.insert(&counter);
+    }
+  }
+
   void DeleteRange(const Span& range) {
-    auto key = values_.lower_bound({range.keyspace, range.start});
-    while (key != values_.end() && key->first.first == range.keyspace &&
-           (!range.end || key->first.second < *range.end)) {
-      key = values_.erase(key);
+    const auto first =
+        std::ranges::lower_bound(counters_, Key{range.keyspace, range.start}, {}, &Counter::key);
+    for (auto each = undeleted_.lower_bound(std::to_address(first));
+         each != undeleted_.end() && (*each)->key.first == range.keyspace &&
+         (!range.end || (*each)->key.second < *range.end);
+         each = undeleted_.erase(each)) {
+      (*each)->value = MergeResult{};
     }
   }
 
@@ -108,9 +148,10 @@ class AddChecker {
   }
 
   const AddSetting& setting_;
-  std::map<Key, std::uint64_t> adds_left_;
-  // Nullopt stands for the stored value, which is unread. A range delete has removed absent keys.
-  std::map<Key, std::optional<MergeResult>> values_;
+  std::vector<Counter> counters_;  // One for each key with an add, sorted.
+  std::vector<Counter*> counter_of_add_;
+  bool has_range_delete_ = false;
+  std::set<Counter*> undeleted_;  // So that many range deletes do not visit a key again and again.
   AddVerdict verdict_;
 };
 

@@ -240,6 +240,10 @@ TEST_F(CheckedAddTest, MeetsWhatItsCommitHasWrittenBefore) {
               (Sums{1, 11}));
   }
   EXPECT_EQ(SumsOf({{kDelete, Span::Range(0, "a", "k")}, Increment("k")}), Sums{12});
+  const Mutation clear{kDelete, Span::Range(0, "k", "l")};
+  EXPECT_EQ(SumsOf({Increment("l"), Increment("k"), clear, Increment("k"), Increment("j"), clear,
+                    Increment("k"), Increment("l"), Increment("j")}),
+            (Sums{1, 13, 1, 1, 1, 2, 2}));
   EXPECT_EQ(Run({{kAppend, Key("k"), "x"}, Increment("k"), {kDelete, Key("k")}}).code,
             kNotAnInteger);
 }
