@@ -239,6 +239,13 @@ async def test_adds_are_guarded_in_a_mixed_cluster_and_checked_after_it(grown, o
                 for error in pool.map(refusal_of, [db.increment] * 16, ["n"] * 16):
                     assert isinstance(error, firn.Unsupported) and "an add and a get" in str(error)
 
+    def refusal_after_a_read(db, written_meanwhile):
+        transaction = db.transaction()
+        transaction.get("json")
+        transaction.add("json", 1)
+        db[written_meanwhile] = "{}"
+        return refusal_of(transaction.commit)
+
     def add_beside_refused_ones(db):
         with ThreadPoolExecutor(8) as pool:
             adds = {pool.submit(db.add, key, 1): key for key in ["n", "json", "padded"] * 10}
@@ -256,12 +263,15 @@ async def test_adds_are_guarded_in_a_mixed_cluster_and_checked_after_it(grown, o
             expect_no_increment(first)
             add_beside_refused_ones(db)
             assert dict(db.items()) == {b"n": b"10", b"json": b"{}", b"padded": b" +100\n"}
+            assert isinstance(refusal_after_a_read(db, "json"), firn.Conflict)
+            assert isinstance(refusal_after_a_read(db, "other"), firn.InvalidArgument)
             await all_agree(cluster)
             for node in others:
                 await install(node)
             await await_upgrade(cluster)
             assert (db.increment("n"), db.increment("padded")) == (11, 101)
             assert isinstance(refusal_of(db.add, "json", 1), firn.InvalidArgument)
+            assert isinstance(refusal_after_a_read(db, "json"), firn.Conflict)
         await all_agree(cluster)
 
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <format>
+#include <forward_list>
 #include <string>
 #include <utility>
 #include <variant>
@@ -11,6 +12,7 @@
 #include "base/printable.h"
 #include "db/version/local_read_scope.h"
 #include "replica/state/checked_adds.h"
+#include "replica/state/read_checks.h"
 #include "replica/types/commit_list.h"
 
 namespace firn::server {
@@ -40,6 +42,17 @@ std::optional<RpcError> RefusalOf(const AddVerdict& verdict) {
   return error;
 }
 
+bool HasStaleRead(std::vector<ReadCheck> checks, const Engine& engine) {
+  std::forward_list<std::string> ends;
+  for (ReadCheck& check : checks) {
+    if (const Span key = check.span; !key.is_range) {
+      const std::string& end = ends.emplace_front(std::string(key.start) + '\0');
+      check.span = Span::Range(key.keyspace, key.start, end);
+    }
+  }
+  return !HoldInStore(std::move(checks), engine, std::nullopt).value_or(true);
+}
+
 std::variant<std::string, RpcError> WithUncheckedAdds(std::string_view encoded,
                                                       const Replica& replica) {
   SplitCommit commit = SplitCheckedCommit(encoded);
@@ -53,14 +66,16 @@ std::variant<std::string, RpcError> WithUncheckedAdds(std::string_view encoded,
   if (asks_for_sum) {
     return RefusalOfSum(replica.cluster_level());
   }
-  const auto read = [engine = replica.engine()](std::string_view key) {
-    return engine->Get(key, {});
-  };
+  const auto engine = replica.engine();
+  const auto read = [&engine](std::string_view key) { return engine->Get(key, {}); };
   const Result<AddVerdict> verdict =
       CheckAdds(commit.mutations, {.now = replica.ClusterNow(), .read = read});
   if (std::optional<RpcError> error = verdict ? RefusalOf(*verdict) : RpcErrorOf(verdict.error())) {
-    error->effect = rpc::Effect::kNotApplied;  // Only the log knows of earlier attempts.
-    return *std::move(error);
+    if (!HasStaleRead(commit.head.checks, *engine)) {
+      error->effect = rpc::Effect::kNotApplied;  // Only the log knows of earlier attempts.
+      return *std::move(error);
+    }
+    commit.head.read_time = UnixTime::max();  // It must conflict, because a retry may not add.
   }
   commit.mutations.bytes = mutations;
   return Encode(commit);
