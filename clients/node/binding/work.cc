@@ -10,8 +10,15 @@
 namespace firn::node {
 namespace {
 
+bool IsLocalAdd(const Operation* operation) {
+  return operation->kind == Operation::Kind::kAdd && !operation->keyspace->is_remote();
+}
+
 // Whether one write may have caused the error, and nothing was written.
-bool ShouldSplit(ErrorCode code) {
+bool ShouldSplit(ErrorCode code, std::span<const Operation* const> operations) {
+  if (code == ErrorCode::kCorruption || code == ErrorCode::kUnavailable) {
+    return std::ranges::any_of(operations, IsLocalAdd);  // Its value may be unreadable.
+  }
   return code == ErrorCode::kInvalidArgument || code == ErrorCode::kNotFound ||
          code == ErrorCode::kUnsupported ||
          code == ErrorCode::kNoSpace;  // Deletes may still succeed.
@@ -70,7 +77,7 @@ Task<void> WriteCombined(std::vector<Work*> writes) {
       }
     }
     const Result<void> status = co_await WriteOperations(operations, options);
-    if (!status && part.size() > 1 && ShouldSplit(status.error().code)) {
+    if (!status && part.size() > 1 && ShouldSplit(status.error().code, operations)) {
       stack.push_back(part.subspan(part.size() / 2));
       stack.push_back(part.first(part.size() / 2));
       continue;

@@ -54,6 +54,19 @@ test('the scrub names a damaged table', async function (t) {
   await db.close()
 })
 
+test('an add to a damaged value fails none of its neighbours', async function (t) {
+  const db = new FirnLevel(path.join(folder, 'damaged-add'))
+  await db.put('n', '1')
+  await db.compactRange('a', 'z')
+  await db.close()
+  const tables = fs.readdirSync(db.location).filter((name) => name.endsWith('.sst'))
+  for (const name of tables) fs.writeFileSync(path.join(db.location, name), 'damage', { flag: 'r+' })
+  await db.open()
+  const outcomes = await Promise.allSettled([db.put('a', '1'), db.add('n', 1), db.increment('z')])
+  t.same(outcomes.map(({ reason, value }) => reason?.code ?? value), [undefined, 'LEVEL_CORRUPTION', 1])
+  await db.close()
+})
+
 test('destroying a missing database succeeds', async function (t) {
   const location = path.join(folder, 'missing')
   t.is(await FirnLevel.destroy(location), undefined)
