@@ -167,13 +167,23 @@ void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
     expected = record_->wall() + reading.since_boot - record_->since_boot;
   } else if (record_ && low + kReadingAgeMax < record_->wall()) {
     expected = high;
+  } else if (record_) {
+    expected = std::max<Time>(low, record_->wall() + UnixTime{1});
   }
   reading.wall = std::clamp(expected, low, high);
   if (applied().time == UnixTime{0} && !has_proposed_) {  // Nothing expires yet.
     record_ = TimeRecord::StartingAt(reading);
     return;
   }
-  record_ = Advance(*record_, reading);
+  const TimeRecord before = std::exchange(*record_, Advance(*record_, reading));
+  // A gap that was measured by the earlier of two clocks, or by a slow round trip, is too short.
+  if (const UnixTime step = record_->offset - before.offset;
+      before.gap > UnixTime{0} && before.stepped == UnixTime{0} && step > UnixTime{0} &&
+      step <= kReadingAgeMax) {
+    record_->gap += step;
+    record_->offset = before.offset;
+    record_->stepped = {};
+  }
   // The leader has seen time pass that is a gap here, or that a pause has hidden from this machine.
   if (const auto lag = std::chrono::floor<UnixTime>(applied().time_floor - record_->confirmed);
       lag > kAgreementTolerance) {
