@@ -52,12 +52,19 @@ AddCheck::AddCheck(const EngineSetup& setup, const CurrentView& view, std::strin
     : setup_(setup), view_(view), operations_(operations) {
   while (!operations.empty()) {
     if (const BatchOperation operation = DecodeOperation(operations).value(); IsAdd(operation)) {
-      keys_.push_back({.name = operation.key});
+      adds_.push_back({.name = operation.key, .index = adds_.size()});
     }
   }
-  sums_.reserve(keys_.size());
-  std::ranges::sort(keys_, {}, &Key::name);
-  keys_.erase(std::ranges::unique(keys_, {}, &Key::name).begin(), keys_.end());
+  sums_.reserve(adds_.size());
+  keys_.reserve(adds_.size());
+  std::ranges::sort(adds_, {}, &Add::name);
+  for (Add& add : adds_) {
+    if (keys_.empty() || keys_.back().name != add.name) {
+      keys_.push_back({.name = add.name});
+    }
+    add.key = &keys_.back();
+  }
+  std::ranges::sort(adds_, {}, &Add::index);
 }
 
 // A refusal is not final, because an earlier write may still be in the queue.
@@ -121,7 +128,8 @@ void AddCheck::NoteOperation(const BatchOperation& operation) {
                ? operation.reaches_end || key.name < operation.value
                : key.name == operation.key;
   };
-  for (auto key = LowerBound(operation.key); key != keys_.end() && covers(*key); ++key) {
+  for (auto key = std::ranges::lower_bound(keys_, operation.key, {}, &Key::name);
+       key != keys_.end() && covers(*key); ++key) {
     if (operation.kind == Kind::kMerge) {
       key->operands.push_back(operation.value);
     } else {
@@ -132,7 +140,7 @@ void AddCheck::NoteOperation(const BatchOperation& operation) {
 }
 
 Result<void> AddCheck::RunAdd(const BatchOperation& add, Role role, bool pins_values) {
-  Key& key = *LowerBound(add.key);
+  Key& key = *adds_[sums_.size()].key;
   if (!key.value) {
     FIRN_TRY_ASSIGN(key.value, ValueOf(key, role));
   }
@@ -241,10 +249,6 @@ bool AddCheck::MayBlock(Role role) const {
 Error AddCheck::SendBack() {
   needs_values_ = true;
   return {ErrorCode::kBusy, {}};
-}
-
-std::vector<AddCheck::Key>::iterator AddCheck::LowerBound(std::string_view name) {
-  return std::ranges::lower_bound(keys_, name, {}, &Key::name);
 }
 
 // After a crash the operand is applied again, and needs the expiry time of the value below it.

@@ -69,6 +69,11 @@ class AddCheck {
     std::optional<MergeResult> value{};
     std::vector<std::string_view> operands{};
   };
+  struct Add {
+    std::string_view name{};
+    std::size_t index = 0;
+    Key* key = nullptr;
+  };
   struct Sum {
     Kind kind;
     std::string stored;
@@ -84,12 +89,12 @@ class AddCheck {
   Result<void> ApplyOwnOperands(Key& key, Role role);
   bool MayBlock(Role role) const;
   Error SendBack();
-  std::vector<Key>::iterator LowerBound(std::string_view name);
 
   const EngineSetup& setup_;
   const CurrentView& view_;
   const std::string_view operations_;
   std::vector<Key> keys_;  // Those with an add, sorted.
+  std::vector<Add> adds_;  // In order. They spare the leader a search for each.
   // What the merge operator has made of a value, by the index of the add that follows.
   std::map<std::size_t, std::pair<MergeResult, Result<MergeResult>>> merged_;
   int reads_ = 0;
