@@ -412,6 +412,7 @@ async def test_an_older_cluster_refuses_this_release_until_it_has_stopped(grown,
         node.start(join)
         assert await asyncio.to_thread(node.process.wait, SECONDS_MAX) != 0
         assert f"{name} runs a release before 0.6.0" in node.log() and "stop all members" in node.log()
+        assert "then start the member again" in node.log()
 
     older = await asyncio.to_thread(build, OLDER_RELEASE)
     async with (grown(Cluster(program=older), 3) as cluster,

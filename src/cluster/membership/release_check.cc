@@ -3,10 +3,10 @@
 
 #include <chrono>
 #include <format>
+#include <memory>
 #include <utility>
 #include <vector>
 
-#include <memory>
 #include "replica/types/member_addresses.h"
 
 namespace firn::cluster {
@@ -22,7 +22,7 @@ bool FailIfTooOld(MachineContext& context, const PeerReply& reply, const std::st
   if (reply.supported_level >= kBaseLevel) {
     return false;
   }
-  context.Fail({ErrorCode::kUnsupported,
+  context.Fail({ErrorCode::kConflict,
                 node + " runs a release before 0.6.0, which cannot work with this one: upgrade "
                        "every member to 0.6.0 first, or stop all members and then start them with "
                        "this release"});
