@@ -90,6 +90,10 @@ Result<Database> OpenOptions::Open(const std::string& directory) const {
     if (IsClusterUrl(directory)) {
       return OpenRemote(directory, *values_);
     }
+    if (values_->is_durability_named && options().durability == Durability::kDisk &&
+        !options().wal) {
+      return Error{ErrorCode::kInvalidArgument, "option durability cannot be kDisk with wal off"};
+    }
     FIRN_TRY(CheckDatabaseLocation(directory, options().create_if_missing && !options().read_only));
   }
   if (values_->open_archived != nullptr) {

@@ -32,6 +32,11 @@ OptionField FieldOfMember<&ArchiveOptions::retention>(OptionValues& values) {
   return OptionField(&values.archive.retention).Noting(values.is_archive_retention_named);
 }
 
+template <>
+OptionField FieldOfMember<&Options::durability>(OptionValues& values) {
+  return OptionField(&values.options.durability).Noting(values.is_durability_named);
+}
+
 template <auto Member>
 constexpr OptionRow Option(std::string_view name) {
   return {.name = name, .field = &FieldOfMember<Member>};

@@ -19,6 +19,7 @@ struct OptionValues {
   ExtendedOptions extended{};
   ArchiveOptions archive{};
   bool is_archive_retention_named = false;
+  bool is_durability_named = false;
   MergeOperators merge_operators{};
   // Null unless the database is archived. Only the archive's setters name the function, so a
   // program that calls none of them links none of the archive.

@@ -531,6 +531,8 @@ def test_the_default_durability_suits_other_options(tmp_path: os.PathLike[str], 
 
 
 def test_a_database_without_a_log_refuses_to_promise_the_disk(tmp_path: os.PathLike[str]) -> None:
+    with pytest.raises(firn.InvalidArgument, match="wal off"):
+        firn.open(tmp_path, wal=False, durability="disk")
     with firn.open(tmp_path, wal=False) as database:
         with pytest.raises(firn.InvalidArgument, match="wal off"):
             database.set_options(durability="disk")
