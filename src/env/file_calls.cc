@@ -202,7 +202,7 @@ bool OverwritesInPlace(int file) {
 bool IsOnNetwork(int file) {
   // NFS, the two of SMB, Ceph, 9P and FUSE.
   constexpr long kMagics[] = {0x6969, 0xFF534D42, 0xFE534D42, 0x00C36400, 0x01021997, 0x65735546};
-  return std::ranges::contains(kMagics, FileSystemMagic(file));
+  return std::ranges::count(kMagics, FileSystemMagic(file)) > 0;
 }
 
 ssize_t ReadIfCached(int file, std::uint64_t offset, std::span<char> out) {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <format>
 #include <limits>
 
 #include "base/printable.h"
@@ -28,7 +27,7 @@ std::optional<std::int64_t> ParseInteger(std::string_view text) {
 
 Error CannotAdd(std::string_view user_key, std::string_view reason) {
   return {ErrorCode::kInvalidArgument,
-          std::format("cannot add to key \"{}\": {}", Printable(user_key, 64), reason)};
+          "cannot add to key \"" + Printable(user_key, 64) + "\": " + std::string(reason)};
 }
 
 }  // namespace

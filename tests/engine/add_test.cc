@@ -454,7 +454,8 @@ TEST(AddOnThreads, GivesEachSumOnceBesideRefusalsMergesAndFlushes) {
   }
   std::set<std::int64_t> sums;
   for (auto& thread : threads) {
-    sums.insert_range(thread.get());
+    const auto own = thread.get();
+    sums.insert(own.begin(), own.end());
   }
   EXPECT_EQ(sums.size(), std::size_t{kThreads} * kRounds);
   EXPECT_EQ(database.Get("n").value(), std::to_string(kThreads * kRounds));

@@ -65,7 +65,6 @@ class Hosts:
                 printf '%s:x:%s:%s::/:/bin/sh\n' root 0 0 firn 999 999 > etc/passwd
                 printf '%s:x:%s:\n' root 0 firn 999 > etc/group
                 echo 'hosts: files' > etc/nsswitch.conf
-                cp /etc/ld.so.cache etc  # It leads to the libraries of GCC.
                 for n in 1 2 3 4; do echo 127.0.1.$n db$n; done > etc/hosts)""")
 
     def _on_host(self, commands: str, host: int) -> str:

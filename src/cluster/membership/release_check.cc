@@ -2,7 +2,6 @@
 #include "cluster/membership/release_check.h"
 
 #include <chrono>
-#include <format>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -119,7 +118,7 @@ void UpgradeWatch::AskMembers() {
       context_.Emit(action::AllowNewestLevel{});
     } else if (!obstacle_.empty() && std::exchange(logged_, obstacle_) != obstacle_) {
       context_.Log(net::LogLevel::kInfo,
-                   std::format("the cluster level cannot rise to {} yet", kClusterLevel),
+                   "the cluster level cannot rise to " + std::to_string(kClusterLevel) + " yet",
                    {{"why", obstacle_}});
     }
     PollLater();

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <ranges>
 #include <utility>
 
 #include "base/clock.h"
@@ -67,8 +66,9 @@ class Workers::Job final : public TaskRunner::Wait {
   // The loop is signalled after the last outcome, so that the next writes begin in one turn again.
   static void RunTogether(std::vector<std::shared_ptr<Job>>& jobs) {
     std::erase_if(jobs, [](const auto& job) { return job->is_claimed_.exchange(true); });
-    WriteTogether(jobs | std::views::transform([](const auto& job) { return job->write; }) |
-                  std::ranges::to<std::vector>());
+    std::vector<decltype(Job::write)> writes(jobs.size());
+    std::ranges::transform(jobs, writes.begin(), &Job::write);
+    WriteTogether(writes);
     std::function<void()> signal;
     for (const std::shared_ptr<Job>& job : jobs) {
       if (std::function<void()> own = job->runner_.WakeWithoutSignal()) {
@@ -149,12 +149,14 @@ void Workers::EndTurn() {
     return;
   }
   std::ranges::stable_sort(joined_, {}, &Job::engine);
-  const auto is_alike = [](const auto& a, const auto& b) { return a->engine == b->engine; };
   Group& group = *groups_[static_cast<std::size_t>(JobKind::kWrite)];
-  for (const auto part : joined_ | std::views::chunk_by(is_alike)) {
-    group.threads.Submit(group.jobs, SIZE_MAX, [jobs = std::ranges::to<std::vector>(part)] mutable {
-      Job::RunTogether(jobs);
-    });
+  for (auto first = joined_.begin(); first != joined_.end();) {
+    const auto last =
+        std::ranges::upper_bound(first, joined_.end(), (*first)->engine, {}, &Job::engine);
+    group.threads.Submit(group.jobs, SIZE_MAX,
+                         [jobs = std::vector(std::exchange(first, last), last)]() mutable {
+                           Job::RunTogether(jobs);
+                         });
   }
   joined_.clear();
 }

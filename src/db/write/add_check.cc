@@ -2,7 +2,6 @@
 #include "db/write/add_check.h"
 
 #include <algorithm>
-#include <format>
 
 #include "base/check.h"
 #include "db/read/merged_value.h"
@@ -88,9 +87,8 @@ std::optional<std::string_view> AddCheck::Decide(bool pins_values) {
   }
   if (rewritten_.append(operations_.substr(copied_)).size() > kBatchBytesMax) {
     refusal_ = Error{ErrorCode::kInvalidArgument,
-                     std::format("with the values that its adds replace, the write exceeds the "
-                                 "limit of {} bytes: split it",
-                                 kBatchBytesMax)};
+                     "with the values that its adds replace, the write exceeds the limit of " +
+                         std::to_string(kBatchBytesMax) + " bytes: split it"};
     return std::nullopt;
   }
   return rewritten_;

@@ -7,7 +7,7 @@ namespace firn {
 
 void SyncGroup::Join(Requests own) {
   mutex_.Lock();
-  waiting_.append_range(own);
+  waiting_.insert(waiting_.end(), own.begin(), own.end());
   ++writers_;
   EventCount& end = ends_[next_round_ % ends_.size()];
   const std::uint32_t seen = end.Read();

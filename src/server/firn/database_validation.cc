@@ -265,7 +265,7 @@ WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
       .operations = deferred.encoded().count == 0 ? Encode(commit)
                                                   : Encode(SplitCommit{commit, deferred.encoded()}),
       .has_add = deferred.has_add() ||
-                 std::ranges::contains(commit.mutations, Mutation::Kind::kAdd, &Mutation::kind)};
+                 std::ranges::count(commit.mutations, Mutation::Kind::kAdd, &Mutation::kind) > 0};
   if (const std::size_t bytes_max = CommitBytesMax(count, limits);
       write.operations.size() > bytes_max) {
     return OverLimit(Limit::kWriteSize, "commit of " + std::to_string(write.operations.size()) +

@@ -2,7 +2,6 @@
 #include "server/firn/unchecked_adds.h"
 
 #include <algorithm>
-#include <format>
 #include <forward_list>
 #include <string>
 #include <utility>
@@ -24,20 +23,21 @@ RpcError RefusalOfSum(std::uint64_t level) {
              ? Overloaded(rpc::Cause::kBusy, "the cluster level is about to rise", kRetryMs)
              : RefusedInThisState(
                    rpc::Cause::kClusterLevelTooLow,
-                   std::format("an increment needs cluster level {}, but the level is {}; nothing "
-                               "was written: upgrade, start or remove the members in the way",
-                               kClusterLevel, level));
+                   "an increment needs cluster level " + std::to_string(kClusterLevel) +
+                       ", but the level is " + std::to_string(level) +
+                       "; nothing was written: upgrade, start or remove the members in the way");
 }
 
 std::optional<RpcError> RefusalOf(const AddVerdict& verdict) {
   std::optional<RpcError> error =
       RpcErrorOf(Outcome{.code = verdict.code, .details = EncodeRefusedKey(verdict.key)});
   if (!error && std::ranges::any_of(verdict.adds, &CheckedAdd::was_padded)) {
-    error = RefusedInThisState(
-        rpc::Cause::kInvalidAdd,
-        std::format("cannot add to key \"{}\": its value has a + or white space, which needs "
-                    "cluster level {}: put the bare integer first, or upgrade every member",
-                    Printable(verdict.key, kRefusedKeyBytesMax), kClusterLevel));
+    error =
+        RefusedInThisState(rpc::Cause::kInvalidAdd,
+                           "cannot add to key \"" + Printable(verdict.key, kRefusedKeyBytesMax) +
+                               "\": its value has a + or white space, which needs cluster level " +
+                               std::to_string(kClusterLevel) +
+                               ": put the bare integer first, or upgrade every member");
   }
   return error;
 }
