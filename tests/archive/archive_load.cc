@@ -41,8 +41,10 @@ class ArchiveLoad {
       : directory_(std::move(directory)), store_(OpenObjectStore(url).value()), random_(seed) {
     // Small limits make many flushes, compactions and cold tables.
     database_ = Database::Open(directory_ + "/live",
-                               {.memory_budget_bytes = 4 << 20, .memtable_bytes = 256 << 10}, {},
-                               {.store = store_, .interval = 100ms, .local_bytes_max = 1 << 20})
+                               {.memory_budget_bytes = 4 << 20,
+                                .memtable_bytes = 256 << 10,
+                                .durability = Durability::kProcess},
+                               {}, {.store = store_, .interval = 100ms, .local_bytes_max = 1 << 20})
                     .value();
     digests_[database_.TakeSnapshot().sequence()] = 0;
   }

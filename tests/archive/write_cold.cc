@@ -14,7 +14,9 @@ int main(int count, char** arguments) {
   if (count > 3) {
     store = firn::OpenEncryptedStore(store, firn::ReadArchiveKey(arguments[3]).value()).value();
   }
-  const firn::Options options{.memtable_bytes = 512 << 10, .compression = firn::Compression::kNone};
+  const firn::Options options{.memtable_bytes = 512 << 10,
+                              .durability = firn::Durability::kProcess,
+                              .compression = firn::Compression::kNone};
   firn::Database database =
       firn::Database::Open(arguments[1], options, {}, {.store = store, .local_bytes_max = 1 << 20})
           .value();

@@ -64,7 +64,8 @@ TEST(Destroy, DeletesTheDatabaseAndNothingElse) {
 
 TEST(Estimate, IsAboutRightInMemoryAndInTables) {
   const TemporaryDirectory directory;
-  Database database = Database::Open(directory.path()).value();
+  Database database =
+      Database::Open(directory.path(), {.durability = Durability::kProcess}).value();
   for (int i = 0; i < 100'000; ++i) {
     database.Put(Number(i), std::string(50, 'v')).value();
   }
@@ -113,7 +114,9 @@ TEST(Batch, SupportsAppendAndIteration) {
 
 TEST(BulkLoad, AppearsAtomicallyAndOverwritesOldValues) {
   const TemporaryDirectory directory;
-  Database database = Database::Open(directory.path(), {.table_bytes = 256 << 10}).value();
+  Database database = Database::Open(directory.path(),
+                                     {.durability = Durability::kProcess, .table_bytes = 256 << 10})
+                          .value();
   Database users = database.Keyspace("users").value();
   for (Database* each : {&database, &users}) {
     for (const bool has_snapshot : {false, true}) {
@@ -186,7 +189,8 @@ TEST(Backup, WritesAnInMemoryDatabaseToDisk) {
 TEST(Backup, SharesUnchangedTablesAndRestores) {
   const TemporaryDirectory directory;
   const TemporaryDirectory folder;
-  Database database = Database::Open(directory.path() + "/database").value();
+  Database database =
+      Database::Open(directory.path() + "/database", {.durability = Durability::kProcess}).value();
   for (int i = 0; i < 50'000; ++i) {
     database.Put(Number(i), std::string(100, 'v')).value();
   }
@@ -216,9 +220,11 @@ TEST(Resources, AreSharedByManyDatabases) {
   std::vector<Database> databases;
   databases.reserve(40);
   for (int i = 0; i < 40; ++i) {
-    databases.push_back(Database::Open(directory.path() + "/" + std::to_string(i),
-                                       {.memtable_bytes = 1 << 20, .resources = resources})
-                            .value());
+    databases.push_back(
+        Database::Open(
+            directory.path() + "/" + std::to_string(i),
+            {.memtable_bytes = 1 << 20, .durability = Durability::kProcess, .resources = resources})
+            .value());
   }
   const auto threads = std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
   EXPECT_LT(threads, 20);

@@ -41,6 +41,7 @@ Options SmallTables() {
   options.memory_budget_bytes = 4 << 20;
   options.memtable_bytes = 256 << 10;
   options.table_bytes = 128 << 10;
+  options.durability = Durability::kProcess;
   options.level0_tables_max = 3;
   return options;
 }

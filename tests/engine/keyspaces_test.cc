@@ -32,7 +32,8 @@ Content ReadAll(const Database& database, const ScanOptions& options = {}) {
 
 class KeyspacesTest : public testing::Test {
  protected:
-  void Open(const Options& options = {}) {
+  void Open(Options options = {}) {
+    options.durability = Durability::kProcess;
     database_.reset();
     database_.emplace(Database::Open(directory_.path(), options).value());
   }

@@ -180,6 +180,7 @@ TEST_F(LargePages, ADatabaseReadsBackEveryWrite) {
   const TemporaryDirectory directory;
   Options options;
   options.memory_budget_bytes = 8 << 20;
+  options.durability = Durability::kProcess;
   options.memtable_bytes = 1 << 20;
   options.table_bytes = 1 << 20;
   auto database = Database::Open(directory / "db", options).value();

@@ -94,6 +94,7 @@ class Run {
       : load_(load), keys_(std::max<std::uint64_t>(load.user_bytes / kBytesPerKey, 1'000)) {
     Options options;
     options.memory_budget_bytes = load.budget_bytes;
+    options.durability = Durability::kProcess;
     options.memtable_bytes = load.memtable_bytes;
     options.wal_append = load.way;
     options.table_bytes = load.table_bytes;
@@ -255,6 +256,7 @@ void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work,
   const std::size_t baseline = ResidentMemory().Bytes();
   Options options;
   options.memory_budget_bytes = 64 * kMebi;
+  options.durability = Durability::kProcess;
   options.memtable_bytes = 16 * kMebi;
   Database database =
       (has_archive ? Database::Open(directory / "db", options, {},

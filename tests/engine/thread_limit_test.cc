@@ -84,6 +84,7 @@ TEST_F(WithoutThreads, AnOpenDatabaseCanWriteFlushCompactAndClose) {
   Run([&] {
     Options options;
     options.memory_budget_bytes = 4 << 20;
+    options.durability = Durability::kProcess;
     options.memtable_bytes = 256 << 10;
     options.level0_tables_max = 2;
     Result<Database> database = Database::Open(path_, options);

@@ -27,8 +27,10 @@ TEST(ArchiveOnThreads, WritersAndReadersRunWhileTablesLeaveTheDisk) {
   const ArchiveOptions archive{.store = OpenDirectoryStore(root.path() + "/bucket").value(),
                                .interval = 10ms,
                                .local_bytes_max = 1 << 20};
-  const Options options{
-      .memory_budget_bytes = 1 << 20, .memtable_bytes = 128 << 10, .table_bytes = 256 << 10};
+  const Options options{.memory_budget_bytes = 1 << 20,
+                        .memtable_bytes = 128 << 10,
+                        .durability = Durability::kProcess,
+                        .table_bytes = 256 << 10};
   Database database = Database::Open(root.path() + "/db", options, {}, archive).value();
   ASSERT_ARCHIVE_OK(database.SyncArchive());
   Reader reader =
