@@ -168,22 +168,14 @@ void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
   } else if (record_ && low + kReadingAgeMax < record_->wall()) {
     expected = high;
   } else if (record_) {
-    expected = std::max<Time>(low, record_->wall() + UnixTime{1});
+    expected = std::max(low, record_->wall());
   }
   reading.wall = std::clamp(expected, low, high);
   if (applied().time == UnixTime{0} && !has_proposed_) {  // Nothing expires yet.
     record_ = TimeRecord::StartingAt(reading);
     return;
   }
-  const TimeRecord before = std::exchange(*record_, Advance(*record_, reading));
-  // A gap that was measured by the earlier of two clocks, or by a slow round trip, is too short.
-  if (const UnixTime step = record_->offset - before.offset;
-      before.gap > UnixTime{0} && before.stepped == UnixTime{0} && step > UnixTime{0} &&
-      step <= kReadingAgeMax) {
-    record_->gap += step;
-    record_->offset = before.offset;
-    record_->stepped = {};
-  }
+  record_ = Advance(*record_, reading);
   // The leader has seen time pass that is a gap here, or that a pause has hidden from this machine.
   if (const auto lag = std::chrono::floor<UnixTime>(applied().time_floor - record_->confirmed);
       lag > kAgreementTolerance) {
