@@ -37,6 +37,7 @@ struct ClusterSettings {
   std::string discovery_srv_spelling;
   std::string peer_advertise_spelling;
   bool learner = false;
+  bool has_archive = false;
   bool has_archive_key = false;
 
   // Whether the node reaches the others through their peer ports alone.

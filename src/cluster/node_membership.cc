@@ -194,13 +194,11 @@ MembershipReply NodeMembership::ChangeAtLeader(const MembershipRequest& change) 
   return *reply;
 }
 
-Result<PeerReply> NodeMembership::Probe(const MemberStatus& member, bool needs_summary) {
-  const Call probe = ProbeOf(member, needs_summary || setup_.config.uses_peer_urls());
+Result<PeerReply> NodeMembership::Probe(const MemberStatus& member) {
+  const Call probe = ProbeOf(member, /*uses_peer_urls=*/true);
   FIRN_TRY_ASSIGN(PeerReply view, CallPort(probe));
   if (view.cluster != replica_->identity().cluster || view.node != member.id) {
-    return Error{ErrorCode::kNotFound, (probe.port == Port::kPeer ? member.member.peer_address
-                                                                  : member.member.client_address) +
-                                           " now belongs to another node"};
+    return Error{ErrorCode::kNotFound, member.member.peer_address + " now belongs to another node"};
   }
   return view;
 }
@@ -213,17 +211,28 @@ Result<PeerReply> NodeMembership::CallPort(const Call& call) {
                       call.member == NodeId{} ? PeerReach() : ReachOf(call.member), is_stopped_);
 }
 
+// A member of 0.6.0 reports its archive key only on the client port. A node that would upload
+// plaintext does not join without that answer.
+Result<PeerReply> NodeMembership::WithArchiveKey(PeerReply view) {
+  const std::string& address = view.members[view.node].client_address;
+  const Result<PeerReply> status = CallPort({Port::kClient, SplitAddresses(address)});
+  if (status && status->cluster == view.cluster) {
+    view.has_archive_key = status->has_archive_key;
+  } else if (setup_.config.has_archive && !setup_.config.has_archive_key) {
+    return Error{ErrorCode::kIo,
+                 "it runs release 0.6.0, and its client port does not tell whether the data has an "
+                 "archive key: upgrade it first, or join without an archive"};
+  }
+  return view;
+}
+
 void NodeMembership::Send(const Call& call, std::function<void(Result<PeerReply>)> done) {
   calls_.Submit([this, call, is_starting = replica_ == nullptr, done = std::move(done)] {
     Result<PeerReply> reply = CallPort(call);
-    // A member of 0.6.0 reports its archive key only on the client port.
-    if (is_starting && call.port == Port::kPeer && reply && reply->cluster != 0 &&
-        reply->supported_level < kClusterLevel && reply->members.contains(reply->node)) {
-      const Result<PeerReply> status =
-          CallPort({Port::kClient, SplitAddresses(reply->members.at(reply->node).client_address)});
-      reply->has_archive_key = status && status->has_archive_key;
-    }
-    done(std::move(reply));
+    const bool may_hide_key = is_starting && call.port == Port::kPeer && reply &&
+                              reply->cluster != 0 && reply->supported_level < kClusterLevel &&
+                              reply->members.contains(reply->node) && !IdentifyNode(setup_.node);
+    done(may_hide_key ? WithArchiveKey(*std::move(reply)) : std::move(reply));
   });
 }
 

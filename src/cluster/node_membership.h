@@ -53,9 +53,8 @@ class NodeMembership final : private MembershipHost {
   MembershipRunner& runner() { return *runner_; }
   // Blocks for MembershipRunner::ChangeAtLeader.
   MembershipReply ChangeAtLeader(const MembershipRequest& change) FIRN_EXCLUDES(mutex_);
-  // Blocks for a member's view. Only the peer port has its summary. kNotFound if another node
-  // responds.
-  Result<PeerReply> Probe(const MemberStatus& member, bool needs_summary);
+  // Blocks for a member's view, with its summary. kNotFound if another node responds.
+  Result<PeerReply> Probe(const MemberStatus& member);
 
  private:
   // MembershipHost.
@@ -72,6 +71,7 @@ class NodeMembership final : private MembershipHost {
   Result<void> ConvertEtcd(const Identity& identity, const ReplicaState& initial) override;
 
   Result<PeerReply> CallPort(const Call& call);
+  Result<PeerReply> WithArchiveKey(PeerReply view);
   void AwaitWake(std::chrono::nanoseconds due, std::chrono::nanoseconds limit)
       FIRN_EXCLUDES(mutex_);
   Progress CurrentProgress() FIRN_EXCLUDES(mutex_);

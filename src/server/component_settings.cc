@@ -68,6 +68,7 @@ cluster::ClusterSettings ClusterSettingsOf(const Config& config,
           .discovery_srv_spelling = config.NameOf("discovery-srv"),
           .peer_advertise_spelling = config.NameOf("peer-advertise"),
           .learner = config.learner,
+          .has_archive = !config.archive.url.empty(),
           .has_archive_key = !config.archive.url.empty() && !config.archive.key_file.empty()};
 }
 

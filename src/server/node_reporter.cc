@@ -65,8 +65,7 @@ KeyspaceMetrics::Setup NodeReporter::KeyspaceMetricsSetup() const {
 }
 
 Result<MemberSummary> NodeReporter::AskForSummary(const MemberStatus& member) const {
-  FIRN_TRY_ASSIGN(const cluster::PeerReply reply,
-                  sources_->membership.Probe(member, /*needs_summary=*/true));
+  FIRN_TRY_ASSIGN(const cluster::PeerReply reply, sources_->membership.Probe(member));
   if (reply.summary.empty()) {
     return MemberSummary{.applied = reply.applied.value};
   }

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import os
 import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -10,13 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import firn
-from archiving import moment, restored
+from archiving import Member, moment, restored
 from cluster import Cluster, Loopback, Node
 from database_sample import DatabaseSample
 from faulty_machine import FaultyMachine, build_library
 from ports import free_address
 from program import PROGRAM, run
 from releases import LAST_RELEASE, build
+from servers import NotReady
 from session_sample import ExchangeSample, SessionSample, await_highest_level, levels_of
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 
@@ -442,3 +444,29 @@ async def test_an_older_cluster_refuses_this_release_until_it_has_stopped(grown,
         await await_upgrade(cluster)
         assert (await client.Get(key="k")).value == b"v"
         await all_agree(cluster)
+
+
+@pytest.mark.parametrize("has_client_port", [True, False])
+def test_a_node_without_the_key_of_released_members_uploads_nothing(tmp_path, old, has_client_port):
+    (tmp_path / "key").write_text(os.urandom(32).hex())
+    peers = {name: free_address() for name in "abc"}
+    listed = ",".join(f"{name}=http://{address}" for name, address in peers.items())
+    with contextlib.ExitStack() as stack:
+        *founders, late = [
+            stack.enter_context(Member(tmp_path / name, tmp_path / "plain", name=name,
+                                       peer_listen=address, initial_cluster=listed))
+            for name, address in peers.items()]
+        for node in founders:
+            node.program = old
+            node.serve(node.settings | {"archive": tmp_path / "archive",
+                                        "archive_key_file": tmp_path / "key"}
+                       | ({} if has_client_port else {"advertise": free_address()}))
+        for node in founders:
+            node.await_ready()
+        if has_client_port:
+            with pytest.raises(NotReady, match="no key was given"):
+                late.start()
+        else:
+            late.serve(late.settings)
+            late.await_log("does not tell whether the data has an archive key")
+    assert not list(tmp_path.glob("plain/*/*"))
