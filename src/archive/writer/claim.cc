@@ -9,6 +9,7 @@
 #include "archive/identity/home.h"
 #include "archive/restore/log_reader.h"
 #include "archive/restore/replay.h"
+#include "archive/stores/objects.h"
 #include "base/check.h"
 
 namespace firn {
@@ -56,6 +57,22 @@ Result<void> FollowEarlierTime(const ArchiveStore& store, const ArchiveSurvey& s
   if (tree.time &&
       ElapsedTime(engine.clock(), tree.time).Now() + kClockTolerance < engine.UnixNow()) {
     engine.ContinueTime(*tree.time);
+  }
+  return {};
+}
+
+// A writer of at most two pieces a second never looks for a request, and still wins every race if
+// the store is as slow. So this tries the numbers after `lost` without reading anything, which is
+// slightly faster than a writer that syncs its WAL for each piece. It leaves at most a run without
+// records. The first chases are short, so that a survey falls into a faster writer's pause.
+Result<void> Chase(ArchiveStore& store, PieceHeader lost, int attempt) {
+  constexpr int kPutsPerAttempt = 8;
+  const std::uint64_t last = lost.number + static_cast<std::uint64_t>(kPutsPerAttempt * attempt);
+  for (bool has_won = false; !has_won && lost.number < last;) {
+    lost.run = ++lost.number;
+    FIRN_INVARIANT("I-A2", lost.IsOnlySeal(), lost.number);
+    const std::string piece = Encode(lost);
+    FIRN_TRY_ASSIGN(has_won, store.PutIfAbsent(PieceObject(lost.number), ContentOf(piece)));
   }
   return {};
 }
@@ -337,6 +354,7 @@ Result<Shortfall> Claim::Fence(Scheduler& scheduler) {
       return *shortfall;
     }
     FIRN_TRY(handover_.NoteLostRace(fence.number));
+    FIRN_TRY(Chase(store_, fence, attempt));
     scheduler.Pause(attempt * kPausePerAttempt);
   }
   return Outrun(store_);

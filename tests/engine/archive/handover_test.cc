@@ -15,9 +15,9 @@ class ArchiveHandover : public WriterFixture {
     other.scheduler->Advance(machine_.scheduler->clock().Now());
     return other;
   }
-  bool WriteAndSync(std::chrono::milliseconds timeout) {
+  bool WriteAndSync(std::chrono::milliseconds timeout, std::chrono::milliseconds period = 20ms) {
     const std::string key = KeyOf(++writes_);
-    machine_.scheduler->Advance(20ms);
+    machine_.scheduler->Advance(period);
     const bool is_confirmed =
         machine_.database.Put(key, "v") && machine_.database.SyncArchive(timeout);
     if (is_confirmed) {
@@ -25,8 +25,8 @@ class ArchiveHandover : public WriterFixture {
     }
     return is_confirmed;
   }
-  // The old writer puts `pieces` for every four requests of its replacement.
-  void Race(int pieces) {
+  // The old writer puts `pieces` for every four requests of its replacement, one per `period`.
+  void Race(int pieces, std::chrono::milliseconds period = 20ms) {
     Start();
     TestArchive other = Replacement();
     bool is_old_writer = false;
@@ -34,7 +34,7 @@ class ArchiveHandover : public WriterFixture {
     store().SetHook([&](StoreRequest, std::string_view) {
       if (!std::exchange(is_old_writer, true)) {
         for (credit += pieces; credit >= 4; credit -= 4) {
-          WriteAndSync(1ms);
+          WriteAndSync(1ms, period);
         }
         is_old_writer = false;
       }
@@ -203,6 +203,13 @@ TEST_F(ArchiveHandover, AReplacementKeepsItsDirectoryLockedAndSurvivesACrashInAD
 }
 
 TEST_F(ArchiveHandover, AFasterWriterPausesAndLosesNoConfirmedWrite) { Race(12); }
+
+TEST_F(ArchiveHandover, AWriterThatSeesNoRequestIsOvertaken) {
+  store().Deny(StoreRequest::kList, "FIRN-HANDOVER");
+  Race(3);
+}
+
+TEST_F(ArchiveHandover, AWriterThatIsTooSlowToPauseIsOvertaken) { Race(3, 600ms); }
 
 TEST_F(ArchiveHandover, TheWriterResumesIfTheClaimantHasDied) {
   Start();
