@@ -139,7 +139,7 @@ void ClusterClock::FollowLog() {
   const std::optional<TimeRecord>& logged = applied().time_record;
   if (logged && logged != logged_) {
     const bool is_own = logged->boot == boot_;
-    if (!record_ ||
+    if (!record_ || record_->boot != boot_ ||
         (!is_own && (logged->gap != record_->gap ||
                      std::chrono::abs(logged->offset - record_->offset) > kAgreementTolerance))) {
       record_ = logged;
@@ -205,6 +205,11 @@ std::optional<ClusterTime> ClusterClock::Read(bool is_synchronized) {
   unknown_at_ = agreed ? unknown_at_ : ticks_;
   if (is_current()) {
     FollowLog();
+  }
+  // The author can report only once it has a leader and a majority, so the wait starts then.
+  if (ticks_ < awaits_report_until_ &&
+      (!agreed || !is_current() || setup_.raft.leader.value == 0)) {
+    awaits_report_until_ = ticks_ + setup_.config.election_ticks;
   }
   const bool is_running = record_ && record_->boot == boot_;
   is_known_ = agreed && is_current() && ticks_ >= awaits_report_until_ &&

@@ -191,6 +191,33 @@ TEST(ClusterClock, AStepOfAllClocksChangesNoLifetime) {
   }
 }
 
+TEST(ClusterClock, AStopOfAllIsNoRebootIfTheLastLeaderReturnsRightAfterTheElection) {
+  ExpiringCluster cluster(3);
+  cluster.PutFor("long", 30h);
+  cluster.CompactAll();  // The members start with an applied entry of their current term.
+  TestReplica& author = cluster.leader();
+  const auto start = [](TestReplica& node) {
+    node.StartProcess();
+    node.scheduler().SetWallClockError(kYear);
+    node.OpenReplica().value();
+  };
+  for (TestReplica* node : cluster.world.hosts()) {
+    node->Stop();
+  }
+  for (TestReplica* node : cluster.world.hosts()) {
+    if (node != &author) {
+      start(*node);
+      cluster.world.StepUntil([&] { return cluster.world.Leader() != nullptr; }, 300);
+    }
+  }
+  cluster.leader();
+  cluster.world.Steps(10);
+  start(author);
+  cluster.Wait(4s);
+  EXPECT_TRUE(cluster.Has(cluster.leader(), "long"));
+  EXPECT_EQ(cluster.Unconfirmed(), 0s);
+}
+
 TEST(ClusterClock, ARebootWithClocksThatAreAheadOnlyHidesKeys) {
   for (const std::uint64_t members : {1U, 3U}) {
     ExpiringCluster cluster(members);
