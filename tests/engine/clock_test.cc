@@ -4,6 +4,7 @@
 // base/elapsed_time_test.cc tests the rules themselves.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "db/follow/directory_source.h"
 #include "db/open_reader.h"
 #include "db/repair/repair.h"
+#include "db/version/manifest.h"
 #include "engine/engine_testing.h"
 #include "firn/database.h"
 #include "firn/reader.h"
@@ -80,6 +82,13 @@ class Clocks : public testing::Test {
     Iterator rows = engine->NewIterator({});
     rows.SeekToFirst();
     return rows.valid() ? rows.expires() : std::nullopt;
+  }
+
+  // Release 0.6.0 then refuses the directory.
+  bool ManifestHasTime(const std::string& directory = kTestDirectory) {
+    const SuperSlot super = Superblock::Read(test_.memory(), directory).value();
+    return std::ranges::any_of(ReadManifest(test_.memory(), directory, super.durable).value().edits,
+                               [](const VersionEdit& edit) { return edit.time.has_value(); });
   }
 
   Options options_{.sync_interval = 1s};
@@ -234,6 +243,39 @@ TEST_F(Clocks, CopiesAndReadOnlyHandlesContinueTheTime) {
   EXPECT_EQ(FirstExpiryIn(kTestDirectory, {.read_only = true}), expires);
 }
 
+TEST_F(Clocks, ARepairWithoutSuperContinuesTheTime) {
+  CreateWhileBehind();
+  const auto expires = TimePointOf(clock().UnixNow() + kLifetime);
+  test_.engine().Checkpoint("/checkpoint").value();
+  test_.Close().value();
+  clock().Advance(1h);
+  clock().Reboot();
+  for (const std::string from : {kTestDirectory, "/checkpoint"}) {
+    test_.memory().Delete(JoinPath(from, kSuperFileName)).value();
+    const std::string to = from + "-repaired";
+    Repair({.files = test_.shared_memory(), .from = from, .to = to}).value();
+    EXPECT_TRUE(ManifestHasTime(to)) << from;
+    EXPECT_EQ(FirstExpiryIn(to), expires) << from;
+  }
+}
+
+TEST_F(Clocks, TheManifestHasTheTimeOnlyWhileTheOffsetIsLarge) {
+  Create();
+  for (const bool is_large : {false, true}) {  // Small steps add up.
+    clock().StepWall(40s);
+    Run(2min);
+    EXPECT_EQ(ManifestHasTime(), is_large);
+  }
+  test_.Close().value();
+  Open();
+  EXPECT_TRUE(ManifestHasTime());
+  clock().StepWall(-80s);
+  test_.Close().value();
+  Open();
+  EXPECT_FALSE(ManifestHasTime());
+  EXPECT_EQ(Count(), kKeys);
+}
+
 TEST_F(Clocks, AReaderHasTheWritersTime) {
   CreateWhileBehind();
   const Environment process = OtherProcess();
@@ -281,9 +323,11 @@ TEST_F(Clocks, AReplicasStoreGetsNoTimeOfItsOwn) {
   clock().StepWall(kYear);
   test_.Put("key", "", {.applied_index = 1}).value();
   test_.engine().Checkpoint("/checkpoint").value();
+  test_.engine().Flush().value();
   EXPECT_EQ(test_.engine().WallOffset(), 0ms);
   for (const char* store : {kTestDirectory, "/checkpoint"}) {
     EXPECT_FALSE(Superblock::Read(test_.memory(), store).value().time) << store;
+    EXPECT_FALSE(ManifestHasTime(store)) << store;
   }
 }
 

@@ -129,6 +129,9 @@ Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& direct
     return known;
   }
   known.live = *std::move(live);
+  if (known.live.time && (!super || !super->time)) {
+    known.time = known.live.time;
+  }
   known.is_certain = in_log <= found->position &&
                      (from_super || MatchesFiles(known.live, ever_added, listing.tables));
   if (known.damage.empty() && !known.is_certain) {

@@ -304,6 +304,9 @@ Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
     if (edit.change_retention) {
       sum.change_retention = edit.change_retention;
     }
+    if (edit.time) {
+      sum.time = edit.time;
+    }
     if (edit.replica_state) {
       sum.replica_state = std::move(edit.replica_state);
     }

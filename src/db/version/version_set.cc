@@ -22,6 +22,19 @@ ClockRecord ClockRecordOf(const TimeRecord& time) {
           .unconfirmed = wall};
 }
 
+// Without SUPER, the manifest is all that relates the stored times to the wall clock. It has no
+// record while the clock is right, because 0.6.0 rejects one.
+bool MustLog(const TimeRecord& time, const std::optional<TimeRecord>& logged) {
+  constexpr std::chrono::minutes kErrorMax{1};
+  return std::chrono::abs(time.offset - (logged ? logged->offset : UnixTime{0})) > kErrorMax;
+}
+
+VersionEdit EditOf(const TimeRecord& time) {
+  VersionEdit edit;
+  edit.time = time;
+  return edit;
+}
+
 }  // namespace
 
 VersionSet::VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
@@ -43,8 +56,11 @@ Result<std::unique_ptr<VersionSet>> VersionSet::Recover(std::shared_ptr<FileSyst
   auto versions = Fresh(std::move(files), std::move(directory), std::move(tables));
   const std::size_t edits = content.edits.size();
   if (content.valid_bytes <= kHistoryBytesMax) {
-    for (const VersionEdit& edit : content.edits) {
-      versions->history_.push_back(Encode(edit));
+    for (VersionEdit& edit : content.edits) {
+      edit.time.reset();  // The next manifest gets the current record, if it needs one.
+      if (std::string encoded = Encode(edit); !encoded.empty()) {
+        versions->history_.push_back(std::move(encoded));
+      }
     }
   }
   Result<VersionEdit> everything = Combine(std::move(content.edits));
@@ -107,7 +123,13 @@ Result<void> VersionSet::StartManifest() {
   }
   const ManifestNumber number = std::exchange(next_manifest_, next_manifest_.Next());
   RangeSet range_tombstones;
-  const std::vector<std::string> edits = FirstEdits(range_tombstones);
+  std::vector<std::string> edits = FirstEdits(range_tombstones);
+  std::optional<TimeRecord> time = time_ != nullptr ? time_->Record() : last_super_.time;
+  if (time && time_use_ == TimeUse::kOwn && MustLog(*time, std::nullopt)) {
+    edits.back() += Encode(EditOf(*time));
+  } else {
+    time.reset();
+  }
   auto next = ManifestWriter::Create(*files_, directory_, number, edits, range_tombstones);
   if (!next) {
     static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(number))));
@@ -122,6 +144,9 @@ Result<void> VersionSet::StartManifest() {
     return named;
   }
   manifest_is_torn_ = false;
+  if (time_ != nullptr) {  // SUPER gets the current time, so from now on this is the manifest's.
+    last_super_.time = time;
+  }
   if (old == nullptr) {
     return WriteSuper();
   }
@@ -172,6 +197,16 @@ Result<void> VersionSet::Append(const VersionEdit& edit) {
 // count. If updating it runs out of space, as it can on copy-on-write file systems, the next edit
 // catches up.
 Result<void> VersionSet::Announce() {
+  if (time_ != nullptr && time_use_ == TimeUse::kOwn && !manifest_is_torn_ && !other_manifest_) {
+    if (const TimeRecord time = time_->Record(); MustLog(time, last_super_.time)) {
+      Result<void> appended = manifest_->Append(EditOf(time));
+      if (!appended && appended.error().code != ErrorCode::kNoSpace) {
+        return appended;
+      }
+      manifest_is_torn_ = !appended;  // Then the next manifest has the record.
+      last_super_.time = appended ? time : last_super_.time;
+    }
+  }
   if (Result<void> written = WriteSuper();
       !written && written.error().code != ErrorCode::kNoSpace) {
     return written;
