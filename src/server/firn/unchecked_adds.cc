@@ -18,9 +18,9 @@ namespace firn::server {
 namespace {
 
 RpcError RefusalOfSum(std::uint64_t level) {
-  constexpr std::uint64_t kRetryMs = 100;
+  constexpr std::uint64_t kRiseRetryMs = 100;
   return level < kBaseLevel
-             ? Overloaded(rpc::Cause::kBusy, "the cluster level is about to rise", kRetryMs)
+             ? Overloaded(rpc::Cause::kBusy, "the cluster level is about to rise", kRiseRetryMs)
              : RefusedInThisState(
                    rpc::Cause::kClusterLevelTooLow,
                    "an increment needs cluster level " + std::to_string(kClusterLevel) +
