@@ -336,7 +336,7 @@ TEST(Descriptors, StayFewWhileMemtablesQueueUp) {
 
 TEST(Descriptors, AWriterSyncsOneOldSegmentAtATimeAndNoneInItsFirstBurst) {
   TestEngine engine;
-  Options options{.memtable_bytes = 1 << 20};
+  Options options{.memtable_bytes = 1 << 20, .durability = Durability::kProcess};
   options.sync_interval = {};
   engine.Open(options).value();
   engine.scheduler().HoldLane(kFlushLane, true);
