@@ -40,10 +40,10 @@ class PeerLinkTest : public testing::Test {
     WaitUntil([&] { return one->statistics().outgoing_control_open != 0; });
     return control;
   }
-  net::RawSocket AcceptDataAlone() {
+  // The control connection stays open, so that the next dial is that of the data connection.
+  net::RawSocket AcceptBoth() {
     net::RawSocket data = AcceptData();
-    AcceptAs(2, *listener, PeerChannel::kControl, Refused{HandshakeError::kVersion, "features"})
-        .AwaitEnd();
+    kept_control.emplace(AcceptControl());
     return data;
   }
   // Returns the frame that is sent.
@@ -67,6 +67,7 @@ class PeerLinkTest : public testing::Test {
   PeerTransportConfig config = TestNode::Config(1);
   std::optional<net::RawSocket> listener = net::RawSocket::Listen();
   std::optional<TestNode> one;
+  std::optional<net::RawSocket> kept_control;
 };
 
 TEST_F(PeerLinkTest, RedialsAResetAtOnceWithoutTheNameServerOrAnAlarm) {
@@ -85,7 +86,7 @@ TEST_F(PeerLinkTest, RedialsAResetAtOnceWithoutTheNameServerOrAnAlarm) {
 TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsRefused) {
   Start();
   {
-    const net::RawSocket data = AcceptDataAlone();
+    const net::RawSocket data = AcceptBoth();
     listener.reset();
   }
   one->AwaitUnreachable(kTwo);
@@ -94,15 +95,15 @@ TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsRefused) {
 // A proxy does that for a peer that is down.
 TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsClosedWithoutAnAnswer) {
   Start();
-  AcceptDataAlone();
+  AcceptBoth();
   listener->Accept();
   one->AwaitUnreachable(kTwo);
 }
 
 TEST_F(PeerLinkTest, BacksOffFromAPeerThatAnswersAndCloses) {
   Start();
-  AcceptDataAlone();
-  AcceptDataAlone();
+  AcceptBoth();
+  AcceptBoth();
   one->AwaitLosses(kTwo, 2);
   EXPECT_EQ(DialsOnceThePeerConnects(), 4u);
 }
