@@ -2,7 +2,7 @@
 //
 // Lets threads sleep until a condition changes that no mutex guards. A waiter calls Read, checks
 // its condition, and passes the count to Wait. The other side changes the condition, and then calls
-// NotifyAll, which wakes all waiters with one system call, or with none if nobody sleeps.
+// NotifyAll, which wakes all waiters with one system call, or with none if no thread sleeps.
 //
 // Use it instead of std::atomic::wait, which yields before it sleeps. On a busy core, each yield
 // costs a time slice of several milliseconds. Thread-safe.

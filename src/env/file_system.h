@@ -99,7 +99,7 @@ class LogFile {
   // Hints that a Sync follows the committed range, so that the device can begin to write it.
   virtual void WillSync(std::uint64_t /*offset*/, std::size_t /*length*/) {}
   // Sets or clears marks, which all processes see until this object or its process ends. They are
-  // not stored, and delay nobody. Does nothing on a file system that lacks them. Thread-safe.
+  // not stored, and never block. Does nothing on a file system that lacks them. Thread-safe.
   virtual void SetMarks(MarkRange /*range*/, bool /*is_marked*/) {}
 };
 

@@ -50,7 +50,7 @@ struct VersionEdit {
   std::optional<std::chrono::seconds> change_retention;
   std::optional<std::uint64_t> applied_index;  // Index in the log that replaces the WAL.
   std::optional<std::string> replica_state;    // Opaque to the engine; stored with applied_index.
-  // Only in the base of an archive, which has no SUPER, and only if its offset is not 0.
+  // Only where the wall clock cannot stand in for it (docs/internals/format/manifest.md).
   std::optional<TimeRecord> time;
 };
 

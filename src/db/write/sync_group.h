@@ -7,7 +7,7 @@
 // The writers that one round served return with their next writes a few microseconds apart. If the
 // next round began with the first of them, the others would wait for two syncs. So a round is
 // complete once it has as many writers as there were when the last one ended. Some may never
-// return, so its first writer leads after a short sleep. If nobody has come by then, the next
+// return, so its first writer leads after a short sleep. If none has come by then, the next
 // rounds do not wait. A lone writer never does (decision 23). Thread-safe.
 #pragma once
 
