@@ -1037,7 +1037,8 @@ type ReadResponse struct {
 	Changes *ChangesResponse `protobuf:"bytes,6,opt,name=changes,proto3" json:"changes,omitempty"`
 	// The time of a point stands still while the cluster is quiet. When this response was made, the
 	// cluster's clock was between these two. Only the cluster can tell whether a key that expires
-	// after the point's time, and by `clock_max_ms`, belongs to the point's state.
+	// after the point's time, and by `clock_max_ms`, belongs to the point's state. A read without
+	// queries also gets `clock_min_ms`, unless the member has release 0.6.0.
 	ClockMinMs    uint64 `protobuf:"varint,7,opt,name=clock_min_ms,json=clockMinMs,proto3" json:"clock_min_ms,omitempty"`
 	ClockMaxMs    uint64 `protobuf:"varint,8,opt,name=clock_max_ms,json=clockMaxMs,proto3" json:"clock_max_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
