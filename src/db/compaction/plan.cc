@@ -261,6 +261,7 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   }
   if (plan) {
     plan->purges_blob_files = true;
+    plan->empty_tables = version.empty_tables();  // Also if another job has just emptied level 0.
   }
   return plan;
 }

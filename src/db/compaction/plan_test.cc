@@ -29,5 +29,12 @@ TEST(Plan, IsDroppedIfItsChosenTableIsThenFoundDamaged) {
   EXPECT_FALSE(PlanRange(*version, std::nullopt).has_value());
 }
 
+TEST(Plan, OfARangeRemovesEmptyTablesWithoutAnInputInLevel0) {
+  VersionEdit::Added empty = FakeTable(0, 8, "", "");
+  empty.table.properties.entry_count = 0;
+  const auto version = FakeVersion({FakeTable(1, 7, "d", "e"), empty});
+  EXPECT_EQ(PlanRange(*version, std::nullopt).value_or(CompactionPlan{}).empty_tables.size(), 1u);
+}
+
 }  // namespace
 }  // namespace firn::plan_test
