@@ -165,6 +165,7 @@ class TestEngine {
     }
     engine_->WriteTogether(joined);
     std::vector<Result<void>> outcomes;
+    outcomes.reserve(batches.size());
     for (std::size_t i = 0; i < batches.size(); ++i) {
       outcomes.push_back(writes[i].outcome ? *writes[i].outcome : Write(batches[i]));
     }

@@ -158,7 +158,7 @@ struct ModelWrite {
  private:
   // Some are padded, and some are so large that an add may overflow.
   static std::string DrawInteger(Random& random) {
-    const std::string digits = std::to_string(random.Below(1'000));
+    std::string digits = std::to_string(random.Below(1'000));
     switch (random.Below(8)) {
       case 0: return digits + "\n";
       case 1: return " +" + digits;

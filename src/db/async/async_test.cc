@@ -148,7 +148,7 @@ TEST_F(AsyncJoinedWrites, EachRoundTakesOneRecordAndOneSync) {
   const std::uint64_t syncs = Count(OperationKind::kSync);
   std::function<void(int, std::uint64_t)> put = [&](int writer, std::uint64_t round) {
     async_.Put(std::to_string(writer), std::to_string(round),
-               [&, writer, round](Result<void> done) {
+               [&, writer, round](const Result<void>& done) {
                  done.value();
                  if (round < kRounds) {
                    put(writer, round + 1);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <utility>
 
 #include "base/clock.h"
@@ -148,17 +149,16 @@ void Workers::EndTurn() {
   if (joined_.empty()) {
     return;
   }
-  std::ranges::stable_sort(joined_, {}, &Job::engine);
-  Group& group = *groups_[static_cast<std::size_t>(JobKind::kWrite)];
-  for (auto first = joined_.begin(); first != joined_.end();) {
-    const auto last =
-        std::ranges::upper_bound(first, joined_.end(), (*first)->engine, {}, &Job::engine);
-    group.threads.Submit(group.jobs, SIZE_MAX,
-                         [jobs = std::vector(std::exchange(first, last), last)]() mutable {
-                           Job::RunTogether(jobs);
-                         });
+  std::map<const Engine*, std::vector<std::shared_ptr<Job>>> by_engine;
+  for (std::shared_ptr<Job>& job : joined_) {
+    by_engine[job->engine].push_back(std::move(job));
   }
   joined_.clear();
+  Group& group = *groups_[static_cast<std::size_t>(JobKind::kWrite)];
+  for (auto& [engine, jobs] : by_engine) {
+    group.threads.Submit(group.jobs, SIZE_MAX,
+                         [jobs = std::move(jobs)]() mutable { Job::RunTogether(jobs); });
+  }
 }
 
 void Workers::NoteEnd(const Job& job) {

@@ -239,6 +239,7 @@ TEST(ArchiveRetention, ADailyJobDeletesOldHistory) {
       };
     }
     std::vector<ArchiveTime> moments;
+    moments.reserve(7);
     for (int day = 0; day < 7; ++day) {
       moments.push_back(RunDailyJob(machine, day, reboots));
     }
