@@ -23,6 +23,23 @@ constexpr std::chrono::seconds kReadingAgeMax{5};
 constexpr std::chrono::minutes kRecordInterval{1};
 // Makes any offset positive, for QuorumValue.
 constexpr std::int64_t kOffsetBias = std::int64_t{1} << 61;
+// If the clocks differ by more, one of them decides. A group with more would refuse lifetimes.
+constexpr std::chrono::minutes kDoubtMax{1};
+
+// Whether this member has taken a time from the wall clocks that the log still awaits: the
+// cluster's first one, or the end of a downtime.
+bool IsProvisional(const TimeRecord& own, const Applier& applier) {
+  const std::optional<TimeRecord>& logged = applier.state().time_record;
+  return logged ? logged->boot != own.boot && own.gap > logged->gap
+                : applier.cluster_level() >= kClusterLevel;
+}
+
+// How much later that time may be, because no majority of the clocks agrees. Meanwhile it stays out
+// of the log, and lifetimes start that much later, so that it may still be corrected.
+UnixTime DoubtOf(const TimeRecord& own, const Applier& applier, const ClockStatus& clocks) {
+  return IsProvisional(own, applier) && clocks.uncertainty <= kDoubtMax ? clocks.uncertainty
+                                                                        : UnixTime{0};
+}
 
 }  // namespace
 
@@ -165,10 +182,15 @@ void ClusterClock::AdvanceRecord(ClockReading reading, const Offsets& agreed) {
   Time expected = low;
   if (record_ && record_->boot == boot_) {
     expected = record_->wall() + reading.since_boot - record_->since_boot;
+    if (const auto late = std::chrono::floor<UnixTime>(low - expected);
+        late > kAgreementTolerance && late <= kDoubtMax &&
+        IsProvisional(*record_, setup_.applier)) {
+      record_->gap += late;
+    }
   } else if (record_ && low + kReadingAgeMax < record_->wall()) {
     expected = high;
   } else if (record_) {
-    expected = std::max(low, record_->wall());
+    expected = std::max<Time>(low, record_->wall() + UnixTime{1});  // The gap must grow.
   }
   reading.wall = std::clamp(expected, low, high);
   if (applied().time == UnixTime{0} && !has_proposed_) {  // Nothing expires yet.
@@ -229,13 +251,14 @@ std::optional<ClusterTime> ClusterClock::Read(bool is_synchronized) {
              .uncertainty = rounded(agreed->high - agreed->low),
              .time_ahead = std::max({record_->stepped, unlogged, UnixTime{0}})};
   return ClusterTime{.now = std::max(rounded(record_->now()), UnixTime{1}),
+                     .uncertainty = DoubtOf(*record_, setup_.applier, status_),
                      .floor = rounded(record_->confirmed)};
 }
 
 std::optional<ClusterTime> ClusterClock::ReadForGroup() {
   std::optional<ClusterTime> time = Read();
   has_proposed_ = has_proposed_ || time;
-  if (time && may_log_record() &&
+  if (time && may_log_record() && time->uncertainty == UnixTime{0} &&
       (SupersedesLog() || !logged_ ||
        record_->since_boot - logged_->since_boot >= kRecordInterval)) {
     time->record = record_;
@@ -245,6 +268,7 @@ std::optional<ClusterTime> ClusterClock::ReadForGroup() {
 
 bool ClusterClock::SupersedesLog() const {
   return is_known_ && may_log_record() && setup_.raft.role == RaftRole::kLeader &&
+         DoubtOf(*record_, setup_.applier, status_) == UnixTime{0} &&
          (!logged_ || record_->Supersedes(*logged_));
 }
 

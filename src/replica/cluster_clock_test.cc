@@ -79,6 +79,20 @@ class ExpiringCluster : public ElectedCluster {
     ASSERT_TRUE(world.StepUntil([this] { return world.Leader() != nullptr; }));
     Wait(4s);
   }
+  // Reboots all members, but the third stays down. The second one's clock is wrong.
+  void RebootTwo(std::chrono::seconds downtime, std::chrono::milliseconds error) {
+    for (TestReplica* node : world.hosts()) {
+      node->Reboot();
+      node->PassTime(downtime);
+    }
+    for (const std::uint64_t id : {1U, 2U}) {
+      world.node(id).StartProcess();
+      world.node(id).scheduler().SetWallClockError(id == 2 ? error : 0ms);
+      world.node(id).OpenReplica().value();
+    }
+    ASSERT_TRUE(world.StepUntil([this] { return world.Leader() != nullptr; }));
+    Wait(4s);
+  }
   void CompactAll() {
     for (TestReplica* node : world.hosts()) {
       node->machine().engine().Flush().value();
@@ -241,6 +255,52 @@ TEST(ClusterClock, ARebootWithClocksThatAreBehindShortensNoLifetime) {
   EXPECT_TRUE(cluster.Has(cluster.follower(), "before"));
   EXPECT_TRUE(cluster.Has(cluster.follower(), "meanwhile"));
   cluster.ExpectLifetimesToWork();
+}
+
+TEST(ClusterClock, ADowntimeThatOneClockMeasuresTooShortIsCorrectedAndShortensNoLifetime) {
+  for (const bool reboots_again : {false, true}) {
+    ExpiringCluster cluster(3);
+    const auto now = [&] { return cluster.world.node(1).scheduler().clock().UnixNow(); };
+    const UnixTime start = now();
+    cluster.PutFor("before", 1h);
+    cluster.RebootTwo(60s, -20s);
+    const UnixTime written = now();
+    cluster.PutFor("meanwhile", 1h);
+    if (reboots_again) {
+      cluster.RebootTwo(1s, 0s);
+    } else {
+      cluster.world.node(3).Start();
+      cluster.Wait(4s);
+    }
+    const StoreView view = cluster.leader().replica().OpenView();
+    EXPECT_EQ(view.wall_offset(), 0s);
+    EXPECT_LT(std::chrono::abs(view.Get(0, "before")->trace.expires - (start + 1h)), 300ms);
+    EXPECT_LT(std::chrono::abs(view.Get(0, "meanwhile")->trace.expires - (written + 1h)), 300ms);
+    cluster.ExpectLifetimesToWork();
+  }
+}
+
+TEST(ClusterClock, AFirstTimeFromAClockThatIsBehindIsCorrected) {
+  ExpiringCluster cluster(3);
+  cluster.RebootTwo(1s, -20s);
+  const UnixTime written = cluster.world.node(1).scheduler().clock().UnixNow();
+  cluster.PutFor("k", 1h);
+  cluster.world.node(3).Start();
+  cluster.Wait(4s);
+  cluster.ExpectLifetimesToWork();
+  const StoreView view = cluster.leader().replica().OpenView();
+  EXPECT_EQ(view.wall_offset(), 0s);
+  EXPECT_LT(std::chrono::abs(view.Get(0, "k")->trace.expires - (written + 1h)), 300ms);
+}
+
+TEST(ClusterClock, AClockThatIsFarOffAfterARebootChangesNoLifetime) {
+  for (const auto error : {kYear, -kYear}) {
+    ExpiringCluster cluster(3);
+    cluster.PutFor("before", 1h);
+    cluster.RebootTwo(60s, error);
+    cluster.ExpectLifetimesToWork();
+    EXPECT_TRUE(cluster.Has(cluster.leader(), "before"));
+  }
 }
 
 TEST(ClusterClock, ADayOfDowntimeIsConfirmedByTheUptimeOrByAWitness) {
