@@ -9,6 +9,7 @@
 #include "db/backup.h"
 #include "db/bulk_load.h"
 #include "db/checkpoint.h"
+#include "db/deferred_sync.h"
 #include "db/log_copy.h"
 #include "db/read/expiry_margin.h"
 #include "db/read/snapshot_handle.h"
@@ -426,6 +427,12 @@ void PrimaryEngine::WriteTogether(std::span<JoinedWrite* const> writes) {
 
 Result<void> PrimaryEngine::Sync() {
   return state_.IsOpen() ? writes_.Sync() : state_.ClosedError();
+}
+
+void HideWritesUntilSync(Engine& engine, bool hides) {
+  if (auto* const primary = dynamic_cast<PrimaryEngine*>(&engine)) {
+    primary->HideWritesUntilSync(hides);
+  }
 }
 
 Result<BulkLoad> PrimaryEngine::BeginBulkLoad(Keyspaces::Reference keyspace) {

@@ -68,6 +68,7 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   Result<void> Write(CommitRequest& request, const WriteOptions& options) override;
   void WriteTogether(std::span<JoinedWrite* const> writes) override;
   Result<void> Sync() override;
+  void HideWritesUntilSync(bool hides) { writes_.HideWritesUntilSync(hides); }
   Result<BulkLoad> BeginBulkLoad(Keyspaces::Reference keyspace) override;
   Result<FlushResult> Flush() override;
   Result<CompactionResult> CompactRange(const ScanOptions& options) override;

@@ -7,8 +7,11 @@ import subprocess
 
 import pytest
 
+from faulty_machine import FaultyMachine, build_library
+from firn_process import INIT, line_of
 from program import PROGRAM, clean_environment, run, try_run
 from servers import Firn
+from waiting import until
 
 
 def files_of(root):
@@ -35,6 +38,27 @@ def application(path):
 def _database(tmp_path):
     run("open", tmp_path / "db", "--create", given="put a 1\nflush\nput b 2\n")
     return tmp_path / "db"
+
+
+@pytest.mark.parametrize("command, greeting, put", [
+    ("shell", b"count\n", b"put a unsynced\n"),
+    ("node", line_of({"msg_id": 1, **INIT}),
+     line_of({"msg_id": 2, "type": "memtable_put", "key": "a", "value": "unsynced"}))], ids=["shell", "node"])
+def test_a_reader_sees_a_piped_write_only_after_its_sync(database, tmp_path, command, greeting, put):
+    machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+    with subprocess.Popen([*machine.wrapper, PROGRAM, command, "--data", database], bufsize=0,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=clean_environment()) as writer:
+        writer.stdin.write(greeting)
+        assert writer.stdout.readline()
+        machine.delay_syncs(".wal")
+        try:
+            writer.stdin.write(put)
+            until(lambda: any(b"unsynced" in log.read_bytes() for log in database.glob("*.wal")), "the record")
+            assert run("get", "a", "--data", database).stdout == "1"
+        finally:
+            machine.delay_syncs(".wal", 0)
+        until(lambda: run("get", "a", "--data", database).stdout == "unsynced", "the write")
+        writer.communicate()
 
 
 def test_files_that_root_writes_belong_to_the_owner_of_the_directory(database):

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/printable.h"
 #include "cli/node/node.h"
+#include "db/deferred_sync.h"
 #include "db/tree/view.h"
 #include "db/version/table_file.h"
 
@@ -315,6 +316,7 @@ Options NodeOptions() {
 
 // Reads go on after a failure has stopped the writes, as long as they reveal nothing unsynced.
 std::function<Result<void>()> SyncerOf(Engine& engine) {
+  HideWritesUntilSync(engine, true);
   return [&engine, synced = engine.LatestSequence()]() mutable -> Result<void> {
     if (const SequenceNumber latest = engine.LatestSequence(); latest != synced) {
       FIRN_TRY(engine.Sync());

@@ -18,7 +18,7 @@ namespace firn::node {
 // MiB, and each level ten times larger than the one above.
 Options NodeOptions();
 
-// Returns a function that syncs the handlers' writes, which are visible before that.
+// Returns a function that syncs the handlers' writes. Until then, only this process sees them.
 std::function<Result<void>()> SyncerOf(Engine& engine);
 
 inline constexpr std::size_t kScanReplyBytesMax = std::size_t{256} << 20;

@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "cli/common/notation.h"
 #include "cli/store/stores.h"
+#include "db/database_handle.h"
+#include "db/deferred_sync.h"
 #include "db/keyspace_options.h"
 #include "firn/reader.h"
 
@@ -194,6 +196,7 @@ class DirectoryStore final : public Store {
       FIRN_TRY(AsReply(database()->Sync()));
     }
     defers_syncs_ = defers && !reader_;  // Its sequence advances without a write.
+    HideWritesUntilSync(internal::DatabaseHandle::Of(*database()).engine(), defers_syncs_);
     return Done{};
   }
 

@@ -536,7 +536,8 @@ Result<void> WritePath::CommitRecord(Requests requests) {
   if (log_ != nullptr || observer != nullptr) {
     EncodeRecord(requests);
   }
-  FIRN_TRY(AppendToLog(requests.front()->requires_log_sync));
+  FIRN_TRY(AppendToLog(requests.front()->requires_log_sync ||
+                       hides_writes_.load(std::memory_order_relaxed)));
   if (requests.back() == last_of_round_ && requests.front()->requires_log_sync &&
       log_->end_position() - log_->synced_position() >= kOverlappedBytesMin) [[unlikely]] {
     log_->WillSync();

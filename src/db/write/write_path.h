@@ -77,6 +77,7 @@ class WritePath {
   WriteGate& gate() { return gate_; }
   // Makes all acknowledged writes durable.
   Result<void> Sync();
+  void HideWritesUntilSync(bool hides) { hides_writes_ = hides; }  // See db/deferred_sync.h.
   // Syncs new writes within sync_interval, until Close.
   void StartPeriodicSync();
   // Records in the log that all its writes are synced, if they are.
@@ -223,6 +224,7 @@ class WritePath {
   // Read by writers before they commit.
   std::atomic<bool> lacks_memory_{false};  // At the last commit, frozen memtables had all of it.
   std::atomic<bool> has_range_debt_{false};
+  std::atomic<bool> hides_writes_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
 
