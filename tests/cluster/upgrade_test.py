@@ -240,6 +240,9 @@ async def test_adds_are_guarded_in_a_mixed_cluster_and_checked_after_it(grown, o
             with ThreadPoolExecutor(8) as pool:
                 for error in pool.map(refusal_of, [db.increment] * 16, ["n"] * 16):
                     assert isinstance(error, firn.Unsupported) and "an add and a get" in str(error)
+        said = run("increment", "n", "--endpoints", node.addresses["client"], "--timeout", SECONDS_MAX,
+                   exit_code=4).stderr
+        assert "nothing was written" in said and "correct the command" not in said
 
     def refusal_after_a_read(db, written_meanwhile):
         transaction = db.transaction()

@@ -178,6 +178,12 @@ Reply<Incremented> ClusterKeyspace::Increment(std::string_view key, std::int64_t
   if (!reply && reply.error().cause == rpc::Cause::kInvalidAdd) {
     return InvalidRequest(reply.error().context);  // As in a directory.
   }
+  if (!reply && reply.error().cause == rpc::Cause::kUnsupported) {  // As in a mixed cluster.
+    return client::Failure{
+        client::FailureKind::kRefused,
+        reply.error().context +
+            "; nothing was written: an increment needs every member to be upgraded"};
+  }
   FIRN_TRY_ASSIGN(const v1::CommitResponse response, std::move(reply));
   if (response.sums().empty()) {
     return client::Failure{client::FailureKind::kServer,
