@@ -9,6 +9,8 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 
 import node_url
+from archive_limit_test import SETTINGS, make_cold
+from archiving import Member, noise, outage
 from cluster import Cluster
 from faulty_machine import FaultyMachine, build_library
 from servers import Firn
@@ -61,6 +63,15 @@ def test_a_stalled_disk_blocks_no_call_and_a_wrong_clock_shortens_no_lifetime(tm
     machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
     with Firn(tick="10ms") as node:
         run_tape_in(None, "faulty-machine.js", FIRN_URL=f"firn://{node.addresses['client']}", **machine.environment)
+
+
+def test_an_add_to_a_cold_value_fails_no_put(tmp_path: pathlib.Path) -> None:
+    with Member(tmp_path / "node", tmp_path / "archive", **SETTINGS) as node:
+        node.start().put(noise(6_000, 1_000))
+        make_cold(node)
+        with outage(tmp_path / "archive"):
+            run_tape_in(None, "cold-values.js", FIRN_COLD_KEY="k003000",
+                        FIRN_URL=f"firn://{node.addresses['client']}?timeout=5s")
 
 
 def test_tls_works_beside_the_openssl_of_nodejs(tmp_path: pathlib.Path) -> None:
