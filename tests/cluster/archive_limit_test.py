@@ -108,6 +108,9 @@ def test_an_outage_refuses_only_the_commits_that_need_cold_data(tmp_path, archiv
         make_cold(node)
         count = {"add": {"key": b"k002000", "delta": 1}}
         with outage(archive):
+            with pytest.raises(grpc.RpcError, match="reads cold data"):
+                calls.call_once("Commit", may_apply_twice=True, mutations=[{"keyspace": keyspace, **count}])
+            calls.commit(keyspace, {"put": {"key": b"k002000", "value": b"0"}})
             for read_set in key, keys:
                 with pytest.raises(grpc.RpcError, match="reads cold data"):
                     calls.call_once("Commit", read_sets=[read_set], may_apply_twice=True,
