@@ -108,10 +108,11 @@ class LoadCommit {
   // sequence, so there the state with the load needs one of its own.
   Result<void> IngestAtOwnSequence() {
     FIRN_TRY(target_.engine->Flush());
-    if (target_.engine->observer() == nullptr) {
-      return Ingest(std::nullopt);
-    }
-    return IngestPaused([](SequenceNumber last) { return last.Next(); });
+    return target_.writes.IngestUnlessAddedTo(Range(), [this] {
+      return target_.engine->observer() == nullptr
+                 ? Ingest(std::nullopt)
+                 : IngestPaused([](SequenceNumber last) { return last.Next(); });
+    });
   }
 
   // `prepare` gets the last sequence, and returns that of the state with the load.

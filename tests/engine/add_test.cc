@@ -3,21 +3,25 @@
 // An add gives the right sum, or fails and changes nothing. Also tests lifetimes in batches.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <future>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "base/wait_testing.h"
 #include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
 #include "firn/database.h"
 #include "format/operand.h"
 #include "wal/operations.h"
@@ -197,28 +201,22 @@ TEST_F(AddTest, MergesItsOwnOperandAgainIfTheValueHasChanged) {
   EXPECT_EQ(Get("k"), "21");
 }
 
-// The load joins the tree below the add.
-TEST_F(AddTest, DuringABulkLoadGivesTheSameValueAfterACrash) {
-  BulkLoad load = database_.BeginBulkLoad().value();
-  load.Put("early", "100").value();
-  load.Put("late", "100").value();
-  EXPECT_EQ(database_.Increment("early").value(), 1);
-  int ingestions = 0;
-  engine_.files().SetHook([&](const Operation& operation) {
-    const bool is_ingestion = operation.kind == OperationKind::kSyncDirectory &&
-                              engine_.engine().GetStatistics().flushes > 0;
-    if (is_ingestion && ingestions++ == 0) {
-      EXPECT_EQ(database_.Increment("late").value(), 1);
+// The add has not seen the loaded value, so the load comes after it.
+TEST_F(AddTest, DuringABulkLoadIsReplacedByTheLoad) {
+  options_.memtable_bytes = 64 << 10;
+  KillAndReopen();
+  for (const int keys : {1, 2'000}) {  // The larger load is no batch.
+    const std::string key = "k" + std::to_string(keys);
+    BulkLoad load = database_.BeginBulkLoad().value();
+    EXPECT_EQ(database_.Increment(key).value(), 1);
+    for (int i = 0; i < keys; ++i) {
+      load.Put(i == 0 ? key : key + std::to_string(10'000 + i), std::string(100, 'v')).value();
     }
-  });
-  load.Finish().value();
-  engine_.files().SetHook(nullptr);
-  EXPECT_EQ(Get("early") + " " + Get("late"), "1 1");
-  {
-    const BulkLoad ended = std::move(load);
+    load.Finish().value();
+    EXPECT_EQ(Get(key), std::string(100, 'v'));
   }
   KillAndReopen();
-  EXPECT_EQ(Get("early") + " " + Get("late"), "1 1");
+  EXPECT_EQ(Get("k1") + Get("k2000"), std::string(200, 'v'));
 }
 
 TEST_F(AddTest, KeepsTheExpiryOfItsValueAcrossACompactionAndACrash) {
@@ -394,6 +392,42 @@ TEST_F(AddTest, APermanentPutOfABatchHasTheLimitOfAPut) {
     EXPECT_EQ(IsRefused(database_.Write(batch)), lifetime != kNeverExpires);
   }
   EXPECT_TRUE(Get("k") == largest);
+}
+
+TEST(AddOnThreads, WaitsForTheCommitOfABulkLoadOnlyWithinItsRange) {
+  const auto files = std::make_shared<FaultyFileSystem>(std::make_shared<MemoryFileSystem>());
+  const std::shared_ptr<Engine> engine =
+      Engine::Open({.files = files, .scheduler = MakeThreadScheduler()}, kTestDirectory, {})
+          .value();
+  Database database = DatabaseOf(engine);
+  const auto adds_at_once = [&engine](std::string_view key) {
+    WriteBatch batch;
+    batch.Add(key, 1);
+    JoinedWrite write;
+    write.request.operations = batch.encoded();
+    engine->WriteTogether(std::array{&write});
+    return write.outcome.has_value();
+  };
+  database.Put("loaded", "5").value();
+  BulkLoad load = database.BeginBulkLoad().value();
+  load.Put("loaded", "100").value();
+  database.Add("other", 1).value();
+  database.Flush().value();
+  std::future<Result<std::int64_t>> late;
+  files->SetHook([&, loader = std::this_thread::get_id()](const Operation& operation) {
+    if (std::this_thread::get_id() == loader && operation.kind == OperationKind::kSync &&
+        operation.path.contains("MANIFEST") && !late.valid()) {
+      late = std::async(std::launch::async, [&database] { return database.Increment("loaded"); });
+      database.Put("new", "1").value();
+      EXPECT_TRUE(adds_at_once("new"));
+      EXPECT_EQ(database.Get("loaded").value(), "5");  // Also brings the value into memory.
+      EXPECT_FALSE(adds_at_once("loaded"));
+    }
+  });
+  load.Finish().value();
+  EXPECT_EQ(late.get().value(), 101);
+  EXPECT_EQ(database.Get("loaded").value(), "101");
+  database.Close().value();
 }
 
 // The merge is lost, and without it the add would have succeeded.

@@ -74,11 +74,11 @@ void AddCheck::ReadValues() {
     static_cast<void>(ValueOf(keys_.front(), Role::kWriter));  // A lone add needs nothing else.
     return;
   }
-  static_cast<void>(Run(Role::kWriter, /*pins_values=*/false));
+  static_cast<void>(Run(Role::kWriter));
 }
 
-std::optional<std::string_view> AddCheck::Decide(bool pins_values) {
-  if (Result<void> ran = Run(Role::kLeader, pins_values); !ran) {
+std::optional<std::string_view> AddCheck::Decide() {
+  if (Result<void> ran = Run(Role::kLeader); !ran) {
     refusal_ = needs_values_ ? Result<void>() : std::move(ran);
     return std::nullopt;
   }
@@ -100,7 +100,7 @@ std::vector<std::int64_t> AddCheck::AllSums() const {
   return numbers;
 }
 
-Result<void> AddCheck::Run(Role role, bool pins_values) {
+Result<void> AddCheck::Run(Role role) {
   for (Key& key : keys_) {
     key.value.reset();
     key.operands.clear();
@@ -111,7 +111,7 @@ Result<void> AddCheck::Run(Role role, bool pins_values) {
   for (std::string_view rest = operations_; !rest.empty();) {
     position_ = operations_.size() - rest.size();
     if (const BatchOperation operation = DecodeOperation(rest).value(); IsAdd(operation)) {
-      FIRN_TRY(RunAdd(operation, role, pins_values));
+      FIRN_TRY(RunAdd(operation, role));
     } else {
       NoteOperation(operation);
     }
@@ -137,7 +137,7 @@ void AddCheck::NoteOperation(const BatchOperation& operation) {
   }
 }
 
-Result<void> AddCheck::RunAdd(const BatchOperation& add, Role role, bool pins_values) {
+Result<void> AddCheck::RunAdd(const BatchOperation& add, Role role) {
   Key& key = *adds_[sums_.size()].key;
   if (!key.value) {
     FIRN_TRY_ASSIGN(key.value, ValueOf(key, role));
@@ -160,7 +160,7 @@ Result<void> AddCheck::RunAdd(const BatchOperation& add, Role role, bool pins_va
   }
   FIRN_TRY(addition);
 
-  if (addition->bare_value || starts_anew || pins_values) [[unlikely]] {
+  if (addition->bare_value || starts_anew) [[unlikely]] {
     rewritten_.append(operations_.substr(copied_, position_ - copied_));
     copied_ = position_;
     if (value.bytes) {

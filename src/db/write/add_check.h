@@ -36,15 +36,18 @@ class AddCheck {
   // `operations` must be valid, have their write times, and outlive the check.
   AddCheck(const EngineSetup& setup, const CurrentView& view, std::string_view operations);
 
+  // The keys that have an add.
+  std::string_view smallest_key() const { return keys_.front().name; }
+  std::string_view largest_key() const { return keys_.back().name; }
+
   // For the writer, before it joins the commit queue. May wait for the disk or the archive.
   void ReadValues();
   // Whether the writer must call ReadValues before it joins the queue again.
   bool needs_values() const { return needs_values_; }
 
   // For the leader, once all earlier writes are in the memtable. Returns the operations to write,
-  // or nullopt if there is a refusal, or if it needs values. With `pins_values`, the operations do
-  // not depend on what lies below them, where a bulk load may still arrive.
-  std::optional<std::string_view> Decide(bool pins_values);
+  // or nullopt if there is a refusal, or if it needs values.
+  std::optional<std::string_view> Decide();
   // For the leader, with each add of those operations in turn. Inserts its sum, so that the next
   // add finds a plain value. Returns false if the caller must insert the operand instead.
   bool InsertSum(std::string_view key, SequenceNumber sequence, InsertionQueue& insertions);
@@ -82,9 +85,9 @@ class AddCheck {
   };
   enum class Role : std::uint8_t { kWriter, kLeader };
 
-  Result<void> Run(Role role, bool pins_values);
+  Result<void> Run(Role role);
   void NoteOperation(const BatchOperation& operation);
-  Result<void> RunAdd(const BatchOperation& add, Role role, bool pins_values);
+  Result<void> RunAdd(const BatchOperation& add, Role role);
   Result<MergeResult> ValueOf(Key& key, Role role);
   Result<void> ApplyOwnOperands(Key& key, Role role);
   bool MayBlock(Role role) const;

@@ -84,6 +84,10 @@ std::size_t CountForOneRecord(CommitQueue::Group requests) {
   return count;
 }
 
+bool Overlaps(const KeyRange& range, std::string_view smallest, std::string_view largest) {
+  return smallest <= range.largest && range.smallest <= largest;
+}
+
 // Returns how many leading requests the gate does not stop.
 std::size_t CountUnheld(const WriteGate& gate, CommitQueue::Group requests) {
   std::size_t count = 0;
@@ -374,7 +378,7 @@ inline Result<void> WritePath::TryCommit(CommitRequest& request, Stall& stall) {
 // Repeats the commit for as long as it lacks memory or values, or finds writes paused.
 Result<void> WritePath::RetryCommit(CommitRequest& request, Stall& stall) {
   while (request.must_retry) {
-    FIRN_TRY(AwaitResume());
+    FIRN_TRY(AwaitResume(request.adds));
     if (request.adds != nullptr && request.adds->needs_values()) {
       stall.turn.reset();  // Other stalled writers must not wait for this read.
       request.adds->ReadValues();
@@ -460,7 +464,11 @@ std::size_t WritePath::CommitLeading(Requests requests) {
 
 // If not, the request is not written. It must be repeated, or its AddCheck has the refusal.
 bool WritePath::PassesAddCheck(CommitRequest& request) {
-  const std::optional<std::string_view> operations = request.adds->Decide(HasOpenBulkLoad());
+  if (HasOpenBulkLoad() && !TryAddDuringLoad(*request.adds)) [[unlikely]] {
+    request.must_retry = true;
+    return false;
+  }
+  const std::optional<std::string_view> operations = request.adds->Decide();
   if (!operations) {
     request.must_retry = request.adds->needs_values();
     request.visible_sequence = request.must_retry ? 0 : last_sequence_;
@@ -479,8 +487,34 @@ bool WritePath::HasOpenBulkLoad() {
   if (last_bulk_load_.value != 0 && (setup_.options.change_retention().count() > 0 ||
                                      uses_.snapshots.BeforeBulkLoads() >= last_bulk_load_)) {
     last_bulk_load_ = {};
+    MutexLock lock(pause_mutex_);
+    added_.reset();
   }
   return last_bulk_load_.value != 0;
+}
+
+// No load may arrive below an add that has not seen it (I-E33). So the adds either keep the open
+// loads from doing that, or wait for the one that already does.
+bool WritePath::TryAddDuringLoad(const AddCheck& adds) {
+  MutexLock lock(pause_mutex_);
+  if (IsIngestingAt(&adds)) {
+    return false;
+  }
+  if (!added_) {
+    added_ = KeyRange{std::string(adds.smallest_key()), std::string(adds.largest_key())};
+  }
+  if (adds.smallest_key() < added_->smallest) {
+    added_->smallest = adds.smallest_key();
+  }
+  if (adds.largest_key() > added_->largest) {
+    added_->largest = adds.largest_key();
+  }
+  return true;
+}
+
+bool WritePath::IsIngestingAt(const AddCheck* adds) const {
+  return adds != nullptr && ingested_ != nullptr &&
+         Overlaps(*ingested_, adds->smallest_key(), adds->largest_key());
 }
 
 // Waits for the transactions that hold the request back, and commits it. They may be stalled behind
@@ -956,6 +990,7 @@ Result<void> WritePath::FlushSoon() {
 Result<SequenceNumber> WritePath::ReserveSequence() {
   SequenceNumber reserved;
   const std::function<Result<void>()> note = [&]() -> Result<void> {
+    HasOpenBulkLoad();  // Forgets the adds during loads that have ended.
     last_bulk_load_ = reserved = {last_sequence_ + 1};
     return active_->empty() ? Result<void>() : SwitchMemtable();
   };
@@ -965,6 +1000,22 @@ Result<SequenceNumber> WritePath::ReserveSequence() {
   request.precondition = &note;
   FIRN_TRY(Write(request, {}));
   return reserved;
+}
+
+Result<void> WritePath::IngestUnlessAddedTo(const KeyRange& range,
+                                            const std::function<Result<void>()>& ingest) {
+  {
+    MutexLock lock(pause_mutex_);
+    if (added_ && Overlaps(range, added_->smallest, added_->largest)) {
+      return {};
+    }
+    ingested_ = &range;
+  }
+  Result<void> result = ingest();
+  MutexLock lock(pause_mutex_);
+  ingested_ = nullptr;
+  resumed_.NotifyAll();
+  return result;
 }
 
 Result<void> WritePath::RunPaused(const std::function<Result<void>(SequenceNumber& last)>& action) {
@@ -1014,12 +1065,15 @@ void WritePath::SkipTo(SequenceNumber last) {
   publisher_.Publish(last_sequence_);
 }
 
-Result<void> WritePath::AwaitResume() {
+Result<void> WritePath::AwaitResume(const AddCheck* adds) {
+  const auto may_write = [this, adds]() FIRN_REQUIRES(pause_mutex_) {
+    return !is_paused_ && !IsIngestingAt(adds);
+  };
   MutexLock lock(pause_mutex_);
-  if (!is_paused_) {
+  if (may_write()) {
     return {};
   }
-  setup_.scheduler().Wait(pause_mutex_, resumed_, [this] { return !is_paused_; });
+  setup_.scheduler().Wait(pause_mutex_, resumed_, may_write);
   return uses_.background_error.CheckWritable();
 }
 

@@ -91,6 +91,10 @@ class WritePath {
 
   // Reserves the sequence for all entries of a bulk load.
   Result<SequenceNumber> ReserveSequence();
+  // Calls `ingest`, which puts a bulk load below the writes since its start, unless an add may have
+  // read a key of its `range` since then. Adds in that range wait meanwhile. One caller at a time.
+  Result<void> IngestUnlessAddedTo(const KeyRange& range,
+                                   const std::function<Result<void>()>& ingest);
   // Blocks all writes and flushes, flushes the memtables, and calls `action` with the last
   // sequence. The action may raise it by an edit of the manifest, and must then raise the argument
   // too. One caller at a time.
@@ -146,7 +150,8 @@ class WritePath {
   Result<void> CommitThroughGate(CommitRequest& own, Stall& stall);
   bool MustStall(std::size_t bytes) const;
   Result<void> AwaitMemory(std::size_t bytes, Stall& stall);
-  Result<void> AwaitResume();
+  Result<void> AwaitResume(const AddCheck* adds = nullptr);
+  bool IsIngestingAt(const AddCheck* adds) const FIRN_REQUIRES(pause_mutex_);
   void Resume(SequenceNumber last);
   void ThrottleWriter(std::uint64_t bytes);
   void ThrottleRangeDeletes(std::string_view operations);
@@ -163,6 +168,7 @@ class WritePath {
   std::size_t CommitLeading(Requests requests);
   bool PassesAddCheck(CommitRequest& request);
   bool HasOpenBulkLoad();
+  bool TryAddDuringLoad(const AddCheck& adds);
   Result<void> CommitRecord(Requests requests);
   Result<bool> MakeRoom(Requests requests);
   Result<void> TakeDiskSpace(const CommitRequest& request);
@@ -232,6 +238,9 @@ class WritePath {
   ConditionVariable resumed_;
   // Set by the commit leader, and cleared under the mutex.
   std::atomic<bool> is_paused_{false};
+  // Spans the keys of all adds since there was no open bulk load.
+  std::optional<KeyRange> added_ FIRN_GUARDED_BY(pause_mutex_);
+  const KeyRange* ingested_ FIRN_GUARDED_BY(pause_mutex_) = nullptr;
 
   Alarm sync_alarm_;
   AlarmTask syncer_{setup_.scheduler(), kWalSyncLane, sync_alarm_, [this] {
