@@ -219,6 +219,32 @@ TEST_F(AddTest, DuringABulkLoadIsReplacedByTheLoad) {
   EXPECT_EQ(Get("k1") + Get("k2000"), std::string(200, 'v'));
 }
 
+TEST_F(AddTest, KeepsItsSumIfAFilterChangesTheValueBelowIt) {
+  options_.callbacks.filter = [](std::string_view, std::string_view key, std::string_view value) {
+    using enum FilterVerdict::Action;
+    return value != "100"     ? FilterVerdict{}
+           : key == "deleted" ? FilterVerdict{.action = kDelete}
+                              : FilterVerdict{.action = kReplace, .value = "text"};
+  };
+  KillAndReopen();
+  for (int table = 0; table < 2; ++table) {
+    database_.Put("deleted", "100").value();
+    database_.Put("replaced", "100").value();
+    database_.Put("expiring", "100", {.expire_after = hours(1)}).value();
+    database_.Put("filtered", "100").value();
+    database_.Flush().value();
+  }
+  for (const char* key : {"deleted", "replaced", "expiring"}) {
+    EXPECT_EQ(database_.Increment(key).value(), 101);
+  }
+  engine_.engine().CompactLevel(0).value();
+  ASSERT_EQ(Get("filtered"), "text");
+  EXPECT_EQ(Get("deleted") + " " + Get("replaced") + " " + Get("expiring"), "101 101 101");
+  KillAndReopen();
+  EXPECT_EQ(Get("deleted") + " " + Get("replaced") + " " + Get("expiring"), "101 101 101");
+  EXPECT_TRUE(Expires(database_, "expiring"));
+}
+
 TEST_F(AddTest, KeepsTheExpiryOfItsValueAcrossACompactionAndACrash) {
   for (const char* key : {"bare", "padded", "text"}) {
     database_

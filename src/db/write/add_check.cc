@@ -139,6 +139,8 @@ void AddCheck::NoteOperation(const BatchOperation& operation) {
 
 Result<void> AddCheck::RunAdd(const BatchOperation& add, Role role) {
   Key& key = *adds_[sums_.size()].key;
+  // A compaction filter may still change the stored value, which a replay of the operand would use.
+  const bool may_be_filtered = !key.value && setup_.options.callbacks.filter != nullptr;
   if (!key.value) {
     FIRN_TRY_ASSIGN(key.value, ValueOf(key, role));
   }
@@ -160,7 +162,7 @@ Result<void> AddCheck::RunAdd(const BatchOperation& add, Role role) {
   }
   FIRN_TRY(addition);
 
-  if (addition->bare_value || starts_anew) [[unlikely]] {
+  if (addition->bare_value || starts_anew || (may_be_filtered && value.bytes)) [[unlikely]] {
     rewritten_.append(operations_.substr(copied_, position_ - copied_));
     copied_ = position_;
     if (value.bytes) {

@@ -7,7 +7,7 @@
 // and else uses what the writer has read, if no write can have changed it since. If neither works,
 // it sends the writer back to read again.
 //
-// The log gets the add as the same operand as ever, which replays unchecked. Where that would give
+// The log gets the add as the same operand as ever, which replays unchecked. Where that could give
 // another sum, a put of the bare number precedes it.
 #pragma once
 
