@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,8 +29,10 @@
 #include "compat/sample_of_packed.h"
 #include "db/database_handle.h"
 #include "db/recorded_options.h"
+#include "db/repair/repair.h"
 #include "engine/archive/watched_store_testing.h"
 #include "env/posix_file_system.h"
+#include "env/testing/stepped_scheduler.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "firn/database.h"
@@ -175,6 +178,25 @@ TEST(StoredTime, ContinuesInTheDirectoryAndInARestore) {
   }
 }
 
+// Its time lags by a year too. Without SUPER, only field 18 of the manifest says so.
+TEST(StoredTime, ContinuesInARepairWithoutSuper) {
+  const TemporaryDirectory directory;
+  const std::string path = directory / "db";
+  std::filesystem::create_directory(path);
+  ASSERT_NO_FATAL_FAILURE(Unpack("manifest-a0b0058", path));
+  const auto expect_times = [](const std::string& opened) {
+    const Database database = Database::Open(opened, {.read_only = true}).value();
+    ExpectHolds(database, {{"permanent", "stays"}, {"until 2100", "lives"}});
+    Iterator rows = database.NewIterator();
+    rows.Seek("until 2100");
+    EXPECT_EQ(rows.expires(), std::chrono::sys_days(std::chrono::year(2100) / 1 / 1)) << opened;
+  };
+  expect_times(path);
+  ASSERT_TRUE(std::filesystem::remove(path + "/SUPER"));
+  Repair({.files = PosixFileSystem(), .from = path, .to = directory / "repaired"}).value();
+  expect_times(directory / "repaired");
+}
+
 // Counts the tables and blob files that have a dictionary.
 int FilesWithFeature(const std::string& directory, std::uint32_t feature) {
   int count = 0;
@@ -201,6 +223,32 @@ TEST(StoredPacked, OpensWholeAndGoesOn) {
   ASSERT_NO_FATAL_FAILURE(Unpack("packed-c310aba", directory.path()));
   EXPECT_EQ(FilesWithFeature(directory.path(), table_format::kPackedPages), 1);
   GoOn(directory.path(), SampleOfPacked());
+}
+
+// The table has settled in the format of 0.4.0, which has no packed pages.
+TEST(StoredUnpacked, IsPackedOnceAtRest) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("unpacked-level-6", directory.path()));
+  ASSERT_EQ(FilesWithFeature(directory.path(), table_format::kPackedPages), 0);
+  Entries expected = SampleOfDense();
+  for (int row = 0; row < 15'000; ++row) {
+    expected["stations/alpine/readings/snow-depth/" + std::to_string(1'700'000'000 + 10 * row)] =
+        std::to_string(100 + row * row % 900);
+  }
+  for (const bool is_first : {true, false}) {
+    const auto scheduler = std::make_shared<SteppedScheduler>(1);
+    Database database = DatabaseOf(
+        Engine::Open({.files = PosixFileSystem(), .scheduler = scheduler}, directory.path(), {})
+            .value());
+    for (int second = 0; second < 10; ++second) {
+      scheduler->Advance(std::chrono::seconds(1));
+      scheduler->RunUntilIdle();
+    }
+    EXPECT_EQ(database.GetStatistics().compaction_bytes_written > 0, is_first);
+    ExpectHolds(database, expected);
+    database.Close().value();
+    EXPECT_EQ(FilesWithFeature(directory.path(), table_format::kPackedPages), 1);
+  }
 }
 
 TEST(StoredDense, OpenWholeAndGoOn) {
