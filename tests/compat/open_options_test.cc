@@ -101,6 +101,30 @@ TEST(OpenOptions, TakesLiteralsAndIsCopiedByValue) {
   EXPECT_EQ(first.options().sync_interval.count(), 2000);
 }
 
+// The struct cannot tell kDisk from its default. Every other way to ask for it is refused.
+TEST(OpenOptions, WithoutAWalOnlyTheDefaultDurabilityMayBeDisk) {
+  const TemporaryDirectory directory;
+  const std::string path = directory / "db";
+  const auto is_refused = [](const auto& result) {
+    return !result && result.error().code == ErrorCode::kInvalidArgument &&
+           result.error().context.contains("wal");
+  };
+  EXPECT_TRUE(is_refused(OpenOptions({.wal = false}).Set("durability", "disk").Open(path)));
+  Database database = Database::Open(path, {.wal = false}).value();
+  ASSERT_TRUE(database.Put("key", "1") && database.Add("key", 1));
+  const WriteOptions synced{.durability = Durability::kDisk};
+  EXPECT_TRUE(is_refused(database.Put("key", "refused", synced)));
+  EXPECT_TRUE(is_refused(database.Increment("key", 1, synced)));
+  {
+    Transaction transaction = database.Begin();
+    transaction.Delete("key");
+    EXPECT_TRUE(is_refused(transaction.Commit(synced)));
+  }
+  EXPECT_TRUE(is_refused(database.SetOptions({.durability = Durability::kDisk})));
+  database.Close().value();
+  EXPECT_EQ(Database::Open(path, {.wal = false})->Get("key").value(), "2");
+}
+
 TEST(OpenOptions, HasTheDefaultsOfTheReleasedStructs) {
   EXPECT_EQ(ExtendedOptions().cache_bytes, ArchiveReaderOptions().cache_bytes);
 }
