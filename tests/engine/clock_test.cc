@@ -155,6 +155,18 @@ TEST_F(Clocks, ABootIntoTheFutureHidesKeysUntilTheCorrection) {
   EXPECT_EQ(Count(), kKeys);
 }
 
+// A rate limiter needs this, although a boot into the future looks the same (decision 56).
+TEST_F(Clocks, AnAddStartsAnewAfterADowntimeWithoutAWitness) {
+  Create();
+  Reboot(kLifetime);
+  for (int window = 0; window < 2; ++window) {
+    for (const std::int64_t sum : {1, 2}) {
+      EXPECT_EQ(test_.Handle().Increment("7", 1, {.expire_after = 1min}).value(), sum);
+    }
+    Run(1min);
+  }
+}
+
 TEST_F(Clocks, BriefProgramsFreeSpaceWithinABoot) {
   Create();
   test_.Close().value();
