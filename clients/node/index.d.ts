@@ -192,8 +192,8 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
  * - Writes keep the order of their calls, even after FIRN_UNKNOWN_OUTCOME. So a write that waits for the hold
  *   of another transaction delays the later writes of its handle, unless it is the commit of a `transact`
  *   that has read something.
- * - An add or append to a cold value delays the later writes too. If the archive stays unreachable, it fails with
- *   FIRN_UNAVAILABLE, and so do the adds and appends that share its round trip. Puts and deletes succeed.
+ * - An add or append to a cold value delays the writes that share its round trip, and the later ones. If the
+ *   archive stays unreachable for the timeout, it fails with FIRN_UNAVAILABLE, and the other writes succeed.
  * - While the cluster does not answer, calls queue up. A call that times out in the queue is never sent, and
  *   fails with FIRN_UNAVAILABLE.
  * - The commits of `transact` run side by side. Explicit commits keep the order of their calls, and take one

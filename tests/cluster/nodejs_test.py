@@ -65,7 +65,7 @@ def test_a_stalled_disk_blocks_no_call_and_a_wrong_clock_shortens_no_lifetime(tm
         run_tape_in(None, "faulty-machine.js", FIRN_URL=f"firn://{node.addresses['client']}", **machine.environment)
 
 
-def test_an_add_to_a_cold_value_fails_no_put(tmp_path: pathlib.Path) -> None:
+def test_an_add_to_a_cold_value_fails_no_other_write(tmp_path: pathlib.Path) -> None:
     with Member(tmp_path / "node", tmp_path / "archive", **SETTINGS) as node:
         node.start().put(noise(6_000, 1_000))
         make_cold(node)

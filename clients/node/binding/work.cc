@@ -3,38 +3,25 @@
 
 #include <algorithm>
 
-#include "base/clock.h"
 #include "db/async/job_age.h"
 #include "db/async/loop.h"
+#include "db/remote/cold_refusal.h"
 #include "values.h"
 
 namespace firn::node {
 namespace {
 
-// The connection counts a refusal for cold data as no answer, and would then send no call that has
-// waited behind it. So those calls count as made at this time.
-thread_local std::chrono::nanoseconds refused_for_cold_data_at{0};
-
-// An Error has no cause. A cluster that is down has the same code, and must cost only one timeout.
-bool IsRefusalForColdData(const Error& error) {
-  return error.code == ErrorCode::kUnavailable &&
-         error.context.contains("the write reads cold data");
-}
-
-bool IsBlind(const Work* work) {
-  return std::ranges::none_of(work->write->operations, [](const Operation& operation) {
-    return operation.kind == Operation::Kind::kAdd || operation.kind == Operation::Kind::kAppend;
-  });
-}
-
 bool IsLocalAdd(const Operation* operation) {
   return operation->kind == Operation::Kind::kAdd && !operation->keyspace->is_remote();
 }
 
-// Whether one write may have caused the error, and nothing was written.
-bool ShouldSplit(ErrorCode code, std::span<const Operation* const> operations) {
+// Whether one write may have caused the error, and nothing was written. Each half could spend
+// another timeout on a cluster that does not answer.
+bool ShouldSplit(const Error& error, std::span<const Operation* const> operations) {
+  const ErrorCode code = error.code;
   if (code == ErrorCode::kCorruption || code == ErrorCode::kUnavailable) {
-    return std::ranges::any_of(operations, IsLocalAdd);  // Its value may be unreadable.
+    // The value of an add may be unreadable.
+    return remote::IsColdRefusal(error) || std::ranges::any_of(operations, IsLocalAdd);
   }
   return code == ErrorCode::kInvalidArgument || code == ErrorCode::kNotFound ||
          code == ErrorCode::kUnsupported ||
@@ -94,20 +81,13 @@ Task<void> WriteCombined(std::vector<Work*> writes) {
       }
     }
     const Result<void> status = co_await WriteOperations(operations, options);
-    if (!status && part.size() > 1 && ShouldSplit(status.error().code, operations)) {
+    if (!status && part.size() > 1 && ShouldSplit(status.error(), operations)) {
       stack.push_back(part.subspan(part.size() / 2));
       stack.push_back(part.first(part.size() / 2));
       continue;
     }
     for (Work* work : part) {
       work->status = work->write->operations.empty() ? Result<void>() : status;
-    }
-    // To find the cold values would cost a timeout for each, so only the blind writes go again.
-    if (!status && IsRefusalForColdData(status.error())) {
-      refused_for_cold_data_at = MonotonicClock().Now();
-      if (const auto failed = std::ranges::stable_partition(part, IsBlind); !failed.empty()) {
-        stack.push_back(part.first(part.size() - failed.size()));
-      }
     }
   }
   co_return {};
@@ -123,8 +103,7 @@ Task<void> RunOnThread(JobKind kind, std::vector<Work*> works, std::chrono::nano
 }
 
 std::chrono::nanoseconds CallAge() {
-  return std::min(std::max(async::JobAge::OfThisThread(), async::Loop::CallAge()),
-                  MonotonicClock().Now() - refused_for_cold_data_at);
+  return std::max(async::JobAge::OfThisThread(), async::Loop::CallAge());
 }
 
 }  // namespace firn::node

@@ -94,7 +94,13 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
   CallSpec spec = CurrentDataSpec(method);
   spec.encode = std::move(encode);
   spec.is_interrupted = setup_.is_interrupted;
-  spec.review = std::bind_front(&CallErrors::Review, errors);
+  spec.review = [this, errors, overdue_at = outage_.OverdueAt(start)](const Attempt& attempt,
+                                                                      Diagnosis& diagnosis) {
+    errors->Review(attempt, diagnosis);
+    if (clock().Now() >= overdue_at) {
+      ReviewOverdue(attempt, diagnosis);
+    }
+  };
   return FinishCall(loop_.Await(std::move(spec)), *errors, start);
 }
 
@@ -109,8 +115,9 @@ RetryLoop::Handle ClusterLink::Start(CallSpec spec, std::function<void(Result<An
 
 OperationPtr ClusterLink::NewOperation(Operation::Request request,
                                        std::function<void(Result<Answer>)> done) {
-  return std::make_shared<Operation>(loop_, std::move(request), dependencies_.clock->Now(),
-                                     std::move(done));
+  const std::chrono::nanoseconds now = dependencies_.clock->Now();
+  request.overdue_at = outage_.OverdueAt(now);
+  return std::make_shared<Operation>(loop_, std::move(request), now, std::move(done));
 }
 
 void ClusterLink::Submit(const OperationPtr& operation) {
@@ -137,8 +144,9 @@ Result<WriteOutcome> ClusterLink::Settle(const WriteId& id) {
 Result<ClusterLink::Answer> ClusterLink::FinishCall(Reply<Answer> answer, const CallErrors& errors,
                                                     std::chrono::nanoseconds start) {
   const std::chrono::nanoseconds now = dependencies_.clock->Now();
-  const bool is_unanswered = !answer && (answer.error().kind == FailureKind::kUnavailable ||
-                                         answer.error().kind == FailureKind::kUnknownOutcome);
+  const bool is_unanswered = !answer && !RefusesOnlySome(answer.error().cause) &&
+                             (answer.error().kind == FailureKind::kUnavailable ||
+                              answer.error().kind == FailureKind::kUnknownOutcome);
   is_unanswered ? outage_.NoteNoAnswer(start) : outage_.NoteAnswer(now);
   if (!answer) {
     const bool was_drained = is_closed_ && answer.error().kind == FailureKind::kUnavailable;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/write_id.h"
+#include "db/remote/cold_refusal.h"
 
 namespace firn::client {
 
@@ -60,6 +61,8 @@ Error CallErrors::ErrorOf(const Failure& failure) const {
     error.context += "; a URL takes user:password@ before its hosts, or the parameter token";
   } else if (failure.cause == rpc::Cause::kMessageTooLarge) {
     error.context += "; split the request";
+  } else if (is_write_ && failure.cause == rpc::Cause::kArchiveUnavailable) {
+    error.context += remote::kColdRefusalAdvice;
   }
   return error;
 }

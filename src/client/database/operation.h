@@ -29,6 +29,7 @@ class Operation {
     bool ends_hold = false;
     std::string snapshot_member{};  // Set for a read from a snapshot.
     bool can_restart = false;       // See remote::ReadRequest.
+    std::chrono::nanoseconds overdue_at = std::chrono::nanoseconds::max();  // See Outage.
   };
 
   // `done` must not block.

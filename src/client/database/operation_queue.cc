@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/database/call_specs.h"
+#include "client/database/outage.h"
 #include "client/database/requests.h"
 
 namespace firn::client {
@@ -103,8 +104,11 @@ void OperationQueue::SendAlone(const OperationPtr& operation, CallSpec::Place ne
   spec.encode = [&request](const RequestTag& tag) {
     return WithRequestId(request.bytes, RequestIdField::kCommit, tag);
   };
-  spec.review = [&errors = *errors](const Attempt& attempt, Diagnosis& diagnosis) {
+  spec.review = [this, &request, &errors = *errors](const Attempt& attempt, Diagnosis& diagnosis) {
     errors.Review(attempt, diagnosis);
+    if (host_.clock.Now() >= request.overdue_at) {
+      ReviewOverdue(attempt, diagnosis);
+    }
   };
   spec.needs_place = request.ends_hold ? CallSpec::Place::kNever : needs_place;
   spec.time_spent = host_.clock.Now() - operation->began_at();

@@ -7,6 +7,7 @@
 
 #include "client/database/cluster_connection.h"
 #include "client/database/virtual_cluster_testing.h"
+#include "db/remote/cold_refusal.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/database.pb.h"
 
@@ -320,6 +321,37 @@ TEST_F(OperationQueueTest, AnOutageEndsAllHeldWritesWithinOneTimeout) {
   cluster_->serve = [](auto&&...) { return Step{.delay = 1h}; };
   const Words outcomes = OutcomesAfter(12s);
   EXPECT_EQ(std::ranges::count(outcomes, "pending"), 0);
+}
+
+TEST_F(OperationQueueTest, ARefusalOfSomeWritesCostsTheQueuedOnesNoFurtherTimeout) {
+  static std::chrono::nanoseconds age;
+  setup_.call_age = [] { return age; };
+  connection_ = OpenConnection(setup_, 0ms).value();
+  for (const rpc::Cause cause : {rpc::Cause::kArchiveUnavailable, rpc::Cause::kNoSpace}) {
+    const Step refusal{
+        {.code = RpcCode::kResourceExhausted,
+         .text = "no",
+         .detail = {
+             .reason = Reason::kOverloaded, .cause = cause, .effect = rpc::Effect::kNotApplied}}};
+    cluster_->serve = [this, refusal](const std::string& method, const OutgoingRequest& outgoing) {
+      return outgoing.request.contains("refused") ? refusal : Serve(method, outgoing);
+    };
+    age = 0s;
+    const auto start = cluster_->clock->Now();
+    const Error error = connection_->Commit({.mutations = {{.key = "refused"}}}).error();
+    EXPECT_EQ(remote::IsColdRefusal(error), cause == rpc::Cause::kArchiveUnavailable);
+    age = cluster_->clock->Now() - start;
+    EXPECT_GE(age, 9s);
+
+    submitted_.clear();
+    Put("refused");
+    EXPECT_EQ(OutcomesAfter(0ms), Words{error.context});
+    Get("b");
+    Put("refused");
+    EXPECT_EQ(OutcomesAfter(0ms), (Words{error.context, "b", error.context}));
+    Put("a");
+    EXPECT_EQ(OutcomesAfter(0ms).back(), "1");
+  }
 }
 
 TEST_F(OperationQueueTest, AColdOrHeldKeyDelaysNoOther) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/database/call_specs.h"
+#include "client/database/outage.h"
 #include "client/database/requests.h"
 #include "client/database/response_scope.h"
 
@@ -238,9 +239,11 @@ void SharedCall::Review(const Attempt& attempt, Diagnosis& diagnosis) {
     host_.on_unsupported();
   }
   // A full disk still admits deletes, a small request may find memory, and a hold stops one commit.
+  // Even a single operation continues alone if it may have to give up early: see Outage.
   const bool spares_some =
       (diagnosis.remedy == Remedy::kRetrySameNode || diagnosis.remedy == Remedy::kKeepPlace) &&
-      CauseOf(attempt) != rpc::Cause::kBusy && operations_.size() > 1;
+      CauseOf(attempt) != rpc::Cause::kBusy &&
+      (operations_.size() > 1 || RefusesOnlySome(CauseOf(attempt)));
   if (IsRejectionByLog(attempt) || ((lacks_exchange || spares_some) && !may_have_written_)) {
     diagnosis = {.remedy = Remedy::kGiveUp, .kind = FailureKind::kRefused};
   } else if (lacks_exchange) {

@@ -13,14 +13,18 @@ async function codesOf (startWrites) {
   return codes.includes('FIRN_UNKNOWN_OUTCOME') ? codesOf(startWrites) : codes
 }
 
-test('an add to a cold value fails no put or delete', async function (t) {
+test('an add to a cold value fails no other write', async function (t) {
   const db = new FirnLevel(FIRN_URL)
   t.teardown(() => db.close())
   await db.put('gone', '1')
 
-  const joined = () => [db.put('a', '1'), db.add(FIRN_COLD_KEY, 1), db.put('a', '2'), db.del('gone')]
-  t.same(await codesOf(joined), [undefined, 'FIRN_UNAVAILABLE', undefined, undefined])
-  t.same(await db.getMany(['a', 'gone']), ['2', undefined])
+  const joined = () => [
+    db.put('warm', '1'), db.add('warm', 1), db.add(FIRN_COLD_KEY, 1), db.put('a', '2'), db.append('a', '0'),
+    db.increment(FIRN_COLD_KEY), db.increment('warm'), db.del('gone')
+  ]
+  const [ok, refused] = [undefined, 'FIRN_UNAVAILABLE']
+  t.same(await codesOf(joined), [ok, ok, refused, ok, ok, refused, ok, ok])
+  t.same(await db.getMany(['a', 'warm', 'gone']), ['20', '3', undefined])
 
   async function queued () {
     const increment = db.increment(FIRN_COLD_KEY)
@@ -28,5 +32,5 @@ test('an add to a cold value fails no put or delete', async function (t) {
     await nextTurn()
     return [increment, db.put('a', '3')]
   }
-  t.same(await codesOf(queued), ['FIRN_UNAVAILABLE', undefined])
+  t.same(await codesOf(queued), [refused, ok])
 })
