@@ -255,7 +255,7 @@ std::optional<std::string> AnswerOnLoop(Store& store, const v1::ReadRequest& req
   AddQueryKeys(request, plan.spans, reads);
   FIRN_CHECK(MultiGetInMemory(store.engine(), nullptr, reads) == CachedReads::Outcome::kRead);
   std::string encoded;
-  firn::server::ReadEncoder encoder(request, kOwnCluster, encoded);
+  firn::server::ReadEncoder encoder(request, kOwnCluster, /*wall_offset=*/{}, encoded);
   return EncodeQueries(request, reads, kReadLimits, encoder) ? std::optional(encoded)
                                                              : std::nullopt;
 }
@@ -394,7 +394,7 @@ void ReadAndCommit(const std::string& wire) {
   request.set_omit_read_set(false);
   const std::optional<std::string> on_loop = AnswerOnLoop(store, request, plan);
   std::string encoded;
-  firn::server::ReadEncoder encoder(request, kOwnCluster, encoded);
+  firn::server::ReadEncoder encoder(request, kOwnCluster, /*wall_offset=*/{}, encoded);
   if (const auto refusal = ReadQueries({.view = store.Pin(),
                                         .request = request,
                                         .spans = plan.spans,

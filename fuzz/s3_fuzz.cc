@@ -38,7 +38,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   FIRN_CHECK(firn::text::PercentDecode(firn::text::PercentEncodeUrl(input)) == input);
   FIRN_CHECK(s3::Redacted(std::string(input), {"KEY"}).find("KEY") == std::string::npos);
 
-  s3::HttpResponse response{206, {{"content-range", std::string(input)}}, "234"};
+  s3::HttpResponse response{
+      .status = 206, .headers = {{"content-range", std::string(input)}}, .body = "234"};
   FIRN_CHECK(!s3::TakeRange(response, 2, 3) || input.starts_with("bytes 2-"));
   return 0;
 }
