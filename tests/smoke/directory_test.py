@@ -99,6 +99,15 @@ def test_inspect_dumps_every_file_of_a_kind(database):
     assert run("inspect", "table", "--data", database).stdout == "L0_001.sst:\n" + named
 
 
+def test_inspect_shows_a_jump_of_the_clock(database, tmp_path):
+    machine = FaultyMachine(build_library(tmp_path), tmp_path / "faults")
+    machine.shift_clock(3600)
+    run("put", "k", "v", "--data", database, **machine.environment)
+    shown = run("inspect", "manifest", "--data", database).stdout
+    assert "of which 0 ms are unconfirmed downtime" in shown
+    assert round(int(shown.split("offset of the wall clock ")[1].split()[0]) / 60_000) == 60
+
+
 def test_compact_frees_the_space_of_a_deleted_prefix(database):
     def table_bytes():
         return sum(table.stat().st_size for table in database.glob("*.sst"))

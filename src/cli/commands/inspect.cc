@@ -2,6 +2,7 @@
 //
 // `firn inspect` dumps WAL segments, tables or manifests. It fails if a file is corrupt.
 #include <algorithm>
+#include <chrono>
 #include <cinttypes>
 #include <cstdio>
 #include <vector>
@@ -196,6 +197,15 @@ void PrintDenseLine(const TableProperties& properties) {
   }
 }
 
+void PrintTime(const TimeRecord& time) {
+  const auto milliseconds = [](auto duration) -> std::int64_t {
+    return std::chrono::floor<std::chrono::milliseconds>(duration).count();
+  };
+  std::printf("  time %" PRId64 " ms, of which %" PRId64 " ms are unconfirmed downtime\n",
+              milliseconds(time.now()), milliseconds(time.gap));
+  std::printf("  offset of the wall clock %" PRId64 " ms\n", milliseconds(time.offset));
+}
+
 void PrintEdit(std::size_t number, const VersionEdit& edit) {
   std::printf("edit %zu\n", number);
   for (const VersionEdit::Removed& removed : edit.removed) {
@@ -240,6 +250,9 @@ void PrintEdit(std::size_t number, const VersionEdit& edit) {
   }
   if (edit.replica_state) {
     PrintNumber("bytes of replica state", edit.replica_state->size());
+  }
+  if (edit.time) {
+    PrintTime(*edit.time);
   }
 }
 
