@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node whose wall clock jumps loses no key, and converts absolute times in all of its answers."""
+"""A database whose wall clock jumps loses no key, and converts absolute times in all of its answers."""
 import datetime
 import json
 import pathlib
@@ -83,3 +83,48 @@ def test_times_are_right_once_a_clock_that_was_behind_is_corrected(
     run("repair", restored.data / "store-1", "--to", tmp_path / "salvaged", exit_code=3)
     assert expiry_of("token", "--data", tmp_path / "salvaged") == LATER
     assert expiry_of("voucher", "--data", tmp_path / "salvaged") == voucher
+
+
+@pytest.mark.parametrize("is_cold", [False, True])
+def test_a_moment_before_a_jump_has_its_keys(
+        node: Member, machine: FaultyMachine, tmp_path: pathlib.Path, is_cold: bool) -> None:
+    machine.shift_clock(-YEAR)
+    revision = node.start().firn("put", "voucher", "50", "--ttl", "30d").stdout.split()[1]
+    jump(node, machine, YEAR)
+    target = ("--endpoints", node.addresses["client"])
+    voucher = expiry_of("voucher", *target)
+    node.firn("del", "voucher")
+    node.await_archived()
+    node.firn("undo", "--prefix", "voucher", "--revision", revision)
+    assert expiry_of("voucher", *target) == voucher
+
+    archive = tmp_path / "archive"
+    with Member(tmp_path / "restored", archive if is_cold else None) as restored:
+        run("restore", archive, "--revision", revision, "--data", restored.data, *["--cold"] * is_cold)
+        restored.start(archive_local_limit="1MiB" if is_cold else None).firn("put", "mark", "1")
+        assert expiry_of("voucher", "--endpoints", restored.addresses["client"]) == voucher
+
+
+@pytest.mark.parametrize("is_jump_archived", [False, True])
+def test_a_moment_of_a_directory_has_its_keys_after_a_jump_and_a_reboot(
+        machine: FaultyMachine, tmp_path: pathlib.Path, is_jump_archived: bool) -> None:
+    def on_machine(*words: object) -> str:
+        return str(run(*words, **machine.environment).stdout)
+
+    data, archive = ("--data", tmp_path / "db"), ("--archive", tmp_path / "archive")
+    firn.open(tmp_path / "db", archive=str(tmp_path / "archive")).close()
+    machine.skip(DAY)
+    revision = on_machine("put", "voucher", "50", "--ttl", "30d", *data, *archive).split()[1]
+    on_machine("del", "voucher", *data, *archive)
+    on_machine("flush", *data, *archive)
+    machine.shift_clock(YEAR)
+    on_machine("put", "mark", "1", *data, *(archive if is_jump_archived else ()))
+    machine.skip(-DAY)  # An uptime that has gone back is a reboot.
+    machine.shift_clock(DAY)
+
+    if is_jump_archived:
+        on_machine("restore", tmp_path / "archive", "--revision", revision, "--data", tmp_path / "restored")
+        assert on_machine("get", "voucher", "--data", tmp_path / "restored") == "50"
+    on_machine("undo", "--prefix", "voucher", "--revision", revision, *data)
+    expires = json.loads(on_machine("dump", "--prefix", "voucher", *data))["expires_at_ms"] / 1000
+    assert round((expires - YEAR - DAY - datetime.datetime.now(datetime.UTC).timestamp()) / DAY) == 30

@@ -7,11 +7,13 @@
 #include "base/check.h"
 
 namespace firn {
-namespace {
 
 // A base without a time has the wall clock's. If that is later than this machine's, either clock
 // may be wrong. So only the earlier is confirmed, and a correction of this one is no downtime.
-TimeRecord ImpliedTime(const ArchiveBase& base, const Clock& clock) {
+TimeRecord TimeOfBase(const ArchiveBase& base, const VersionEdit& tree, const Clock& clock) {
+  if (tree.time) {
+    return *tree.time;
+  }
   const UnixTime now = clock.UnixNow();
   TimeRecord time = TimeRecord::OfWallTime(std::min(base.written_at, now));
   if (now + kClockTolerance < base.written_at) {
@@ -21,7 +23,9 @@ TimeRecord ImpliedTime(const ArchiveBase& base, const Clock& clock) {
   return time;
 }
 
-}  // namespace
+bool IsEarlierThan(const TimeRecord& record, UnixTime now, const Clock& clock) {
+  return ElapsedTime(clock, record).Now() + kClockTolerance < now;
+}
 
 Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest& manifest) {
   const ArchiveBase& base = *manifest.base;
@@ -41,13 +45,11 @@ Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest&
   return tree;
 }
 
-Result<void> Replay::WriteTree(const ArchiveBase& base, VersionEdit tree) {
+Result<void> Replay::WriteTree(VersionEdit tree, const std::optional<TimeRecord>& time) {
   versions_ =
       VersionSet::Fresh(environment_.files, directory_,
                         std::make_shared<TableDirectory>(environment_.files, directory_, nullptr));
-  if (!environment_.retention) {
-    versions_->set_time(tree.time.value_or(ImpliedTime(base, environment_.scheduler->clock())));
-  }
+  versions_->set_time(time);
   tree.time.reset();
   return versions_->StartManifestFrom(tree);
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "archive/format/archive_manifest.h"
@@ -16,6 +17,13 @@ namespace firn {
 // kCorruption unless the edit has exactly the base's files.
 Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest& manifest);
 
+// The time that a copy of the base continues.
+TimeRecord TimeOfBase(const ArchiveBase& base, const VersionEdit& tree, const Clock& clock);
+
+// Whether `record` gives an earlier time than `now`. Of two records of one database, a copy takes
+// the one that does: the other counts a jump of the wall clock as downtime (I-C11).
+bool IsEarlierThan(const TimeRecord& record, UnixTime now, const Clock& clock);
+
 class Replay {
  public:
   // `environment.files` must have the tables in `directory`.
@@ -24,7 +32,8 @@ class Replay {
         directory_(std::move(directory)),
         point_(std::move(start)) {}
 
-  Result<void> WriteTree(const ArchiveBase& base, VersionEdit tree);
+  // The database continues `time`, which a replica's store does not have.
+  Result<void> WriteTree(VersionEdit tree, const std::optional<TimeRecord>& time);
   // Skips a record that the tables have.
   Result<void> Apply(const ArchivedRecord& record);
   // Makes the records durable, in tables.

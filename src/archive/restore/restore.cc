@@ -27,6 +27,29 @@ struct RestoreJob {
   RestoredTables tables;
 };
 
+// The newest base knows the jumps of the wall clock since the moment. But it may also have
+// confirmed a false downtime, and then the moment's own time is what brings the keys back.
+Result<TimeRecord> ChooseTime(const RestoreJob& job, const VersionEdit& tree) {
+  const Clock& clock = job.environment.scheduler->clock();
+  const ArchiveManifest& manifest = job.plan.manifest;
+  const TimeRecord own = TimeOfBase(*manifest.base, tree, clock);
+  if (job.plan.is_newest) {
+    return own;
+  }
+  FIRN_TRY_ASSIGN(const std::uint64_t last, FindNewestManifest(*job.store));
+  if (last <= manifest.number) {
+    return own;
+  }
+  const Result<ArchiveManifest> newest = NewestIntactManifest(*job.store, manifest.number, last);
+  if (HasDamage(newest)) {
+    return own;
+  }
+  FIRN_TRY(newest);
+  const Result<VersionEdit> newest_tree = DecodeTree(*job.store, *newest);
+  const TimeRecord latest = newest_tree ? TimeOfBase(*newest->base, *newest_tree, clock) : own;
+  return IsEarlierThan(latest, ElapsedTime(clock, own).Now(), clock) ? latest : own;
+}
+
 Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
   const ArchiveManifest& manifest = job.plan.manifest;
   const ArchiveBase& base = *manifest.base;
@@ -37,6 +60,10 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
       .store = job.store,
   });
   FIRN_TRY_ASSIGN(const VersionEdit tree, DecodeTree(*job.store, manifest));
+  std::optional<TimeRecord> time;
+  if (!job.environment.retention) {
+    FIRN_TRY_ASSIGN(time, ChooseTime(job, tree));
+  }
   files->AddRecorded(base.files, job.store);
   if (job.tables == RestoredTables::kDownloaded) {
     FIRN_TRY(files->DownloadAll());
@@ -48,7 +75,7 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                  .extended = job.environment.extended,
                  .tier = files},
                 directory, base.point);
-  FIRN_TRY(replay.WriteTree(base, tree));
+  FIRN_TRY(replay.WriteTree(tree, time));
   const auto apply = [&](const ArchivedRecord& record) -> Result<bool> {
     FIRN_TRY(replay.Apply(record));
     return true;

@@ -54,8 +54,7 @@ Result<void> FollowEarlierTime(const ArchiveStore& store, const ArchiveSurvey& s
     return {};
   }
   FIRN_TRY_ASSIGN(const VersionEdit tree, DecodeTree(store, *survey.manifest));
-  if (tree.time &&
-      ElapsedTime(engine.clock(), tree.time).Now() + kClockTolerance < engine.UnixNow()) {
+  if (tree.time && IsEarlierThan(*tree.time, engine.UnixNow(), engine.clock())) {
     engine.ContinueTime(*tree.time);
   }
   return {};

@@ -4,6 +4,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <span>
+#include <string>
 
 #include "archive/restore/restore.h"
 #include "replica/node/node_directory.h"
@@ -17,14 +20,21 @@ struct RestoredNode {
   StatePoint point;
 };
 
-// Creates the first node of a new cluster, like a Restoration. Changes nothing in the archive.
-Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, RestoredTables tables);
+// If the clocks of the moment's cluster have jumped ahead since, returns a record that knows it.
+Result<std::optional<TimeRecord>> FindTimeAfterJump(std::span<const FoundArchive> archives,
+                                                    const FoundMoment& moment);
+
+// Creates the first node of a new cluster, like a Restoration. Changes nothing in the archives.
+Result<RestoredNode> RestoreNode(std::span<const FoundArchive> archives, const FoundMoment& moment,
+                                 NodeSetup to, RestoredTables tables);
 
 // Downloads the log since the last base, and of the tables only what is read. All of it stays in
 // memory, so no data is left behind on this machine.
 Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment);
 
-// Likewise, for an archive of the library.
-Result<std::shared_ptr<Engine>> OpenPastDatabase(const FoundMoment& moment);
+// Likewise, for an archive of the library. `directory` has the live database, which may have seen
+// a jump of the wall clock that its archive lacks.
+Result<std::shared_ptr<Engine>> OpenPastDatabase(const FoundMoment& moment,
+                                                 const std::string& directory);
 
 }  // namespace firn::cli

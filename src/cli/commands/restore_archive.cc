@@ -48,7 +48,8 @@ Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& d
   return kOk;
 }
 
-Result<int> RestoreMemberMoment(const FoundMoment& moment, const std::string& directory,
+Result<int> RestoreMemberMoment(const std::vector<FoundArchive>& archives,
+                                const FoundMoment& moment, const std::string& directory,
                                 bool is_cold, bool shows_progress) {
   FIRN_TRY(RequireTarget(directory, {PathKind::kUnfinishedNode}));
   const std::string target = ResolvePath(directory).string();
@@ -58,7 +59,7 @@ Result<int> RestoreMemberMoment(const FoundMoment& moment, const std::string& di
                       "restoring",
                       [&] {
                         return RestoreNode(
-                            moment, NewNodeSetup(target),
+                            archives, moment, NewNodeSetup(target),
                             is_cold ? RestoredTables::kCold : RestoredTables::kDownloaded);
                       },
                       shows_progress));
@@ -132,7 +133,7 @@ Result<int> ArchiveRestoreFlags::RestoreMoment(const std::vector<FoundArchive>& 
   FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment(archives, wanted));
   FIRN_TRY(moment_.WarnOrStop(moment));
   return is_library ? RestoreLibraryMoment(moment, directory, shows_progress_)
-                    : RestoreMemberMoment(moment, directory, is_cold_, shows_progress_);
+                    : RestoreMemberMoment(archives, moment, directory, is_cold_, shows_progress_);
 }
 
 ArchiveRestoreFlags::ArchiveRestoreFlags(const Command& command, const StrictFlag& strict,

@@ -294,6 +294,15 @@ Result<PastKeyspace> FindPastKeyspace(const ClientContext& context, const UndoRe
                        .expire_after = std::chrono::milliseconds(row->expire_after_ms)}};
 }
 
+// How far the cluster's clocks have jumped ahead since the moment.
+Result<UnixTime> FindJumpSince(const FoundMoment& moment, const UndoCluster& cluster,
+                               const UndoRequest& request) {
+  FIRN_TRY_ASSIGN(const auto archives, FindClusterArchives(cluster, request.from, request.key));
+  FIRN_TRY_ASSIGN(const auto later, FindTimeAfterJump(archives, moment));
+  FIRN_TRY_ASSIGN(const ReplicaState past, DecodeReplicaState(moment.point.applied.state));
+  return later ? later->offset - past.wall_offset() : UnixTime{0};
+}
+
 Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
   FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
@@ -305,12 +314,13 @@ Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   if (request.api != "etcd") {
     FIRN_TRY_ASSIGN(now, NewFirnStore(*context.client, context.options)->Now());
   }
-  FIRN_TRY_ASSIGN(const StoreView view, StoreView::AtWallTime(store, now));
+  FIRN_TRY_ASSIGN(const UnixTime jump, FindJumpSince(moment, cluster, request));
+  FIRN_TRY_ASSIGN(const StoreView view, StoreView::AtWallTime(store, now - jump));
   if (request.api != "etcd") {
     FIRN_TRY_ASSIGN(request.options.keyspace, FindPastKeyspace(context, request, view));
   }
   const HistoricalReader etcd_rows(store, store->TakeSnapshot());
-  return RunUndos(context, request, moment, PastCluster{view, etcd_rows},
+  return RunUndos(context, request, moment, PastCluster{view, etcd_rows, view.wall_offset() + jump},
                   PlanUndos(context, cluster, request));
 }
 
@@ -341,8 +351,9 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   FIRN_TRY_ASSIGN(archive.store, flags.opener->OpenArchive(flags.directory));
   FIRN_TRY_ASSIGN(const FoundMoment moment, FindDirectoryMoment(archive, request.wanted));
   FIRN_TRY(AnnounceMoment(context, request, moment));
-  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past,
-                  WithProgress("reading the archive", [&] { return OpenPastDatabase(moment); }));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past, WithProgress("reading the archive", [&] {
+                    return OpenPastDatabase(moment, flags.directory);
+                  }));
   const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past));
   if (PastKeyspace& keyspace = request.options.keyspace; !keyspace.name.empty()) {
     FIRN_TRY(keys->SelectKeyspace(keyspace.name));

@@ -44,8 +44,7 @@ const char* PrefixUndo::api_name() const {
 
 Outcome PrefixUndo::Run(const PastCluster& past) {
   return RunBatches([&](const std::string& from) {
-    return api_ == Api::kFirn ? ReadFirnBatch(past.view, from)
-                              : ReadEtcdBatch(past.etcd_rows, from);
+    return api_ == Api::kFirn ? ReadFirnBatch(past, from) : ReadEtcdBatch(past.etcd_rows, from);
   });
 }
 
@@ -83,15 +82,15 @@ Result<std::string> PrefixUndo::ReadDirectoryBatch(const Database& past, const s
   return std::string(rows.valid() ? rows.key() : "");
 }
 
-Result<std::string> PrefixUndo::ReadFirnBatch(const StoreView& past, const std::string& from) {
+Result<std::string> PrefixUndo::ReadFirnBatch(const PastCluster& past, const std::string& from) {
   const std::string end = PrefixEnd(options_.prefix);
-  SpanCursor rows =
-      past.Scan(Span::Range(options_.keyspace.number, from,
-                            end.empty() ? std::nullopt : std::optional<std::string_view>(end)));
+  SpanCursor rows = past.view.Scan(
+      Span::Range(options_.keyspace.number, from,
+                  end.empty() ? std::nullopt : std::optional<std::string_view>(end)));
   for (std::size_t bytes = 0; rows.valid() && bytes < kUndoBatchBytes; rows.Next()) {
     UndoKey key{.key = std::string(rows.key()), .value = std::string(rows.value())};
     if (const std::optional<UnixTime> expires = rows.expires()) {
-      key.expires = TimePointOf(WallTimeOf(*expires, past.wall_offset()));
+      key.expires = TimePointOf(WallTimeOf(*expires, past.wall_offset));
     }
     bytes += key.key.size() + key.value.size() + sizeof(UndoKey);
     batch_.push_back(std::move(key));

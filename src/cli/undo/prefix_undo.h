@@ -44,6 +44,8 @@ struct PastKeyspace {
 struct PastCluster {
   const StoreView& view;
   const etcd::RowReader& etcd_rows;
+  // Unlike the view's, it includes the jumps of the clocks since then.
+  std::chrono::milliseconds wall_offset;
 };
 
 struct UndoOptions {
@@ -115,7 +117,7 @@ class PrefixUndo {
   using BatchReader = std::function<Result<std::string>(const std::string& from)>;
   Outcome RunBatches(const BatchReader& read);
   Result<std::string> ReadDirectoryBatch(const Database& past, const std::string& from);
-  Result<std::string> ReadFirnBatch(const StoreView& past, const std::string& from);
+  Result<std::string> ReadFirnBatch(const PastCluster& past, const std::string& from);
   Result<std::string> ReadEtcdBatch(const etcd::RowReader& past, const std::string& from);
   client::Reply<Done> OpenLive();
   client::Reply<KeyspaceFate> DecideKeyspace();

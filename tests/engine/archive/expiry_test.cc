@@ -27,6 +27,27 @@ class ArchivedExpiry : public ::testing::Test {
     EXPECT_EQ(machine_.Restore().value(), Content{});
   }
 
+  // Returns the moment before. Every later base has the deletion.
+  Moment DeleteKey() {
+    const Moment before{.sequence = 1};
+    machine_.database.Delete("key").value();
+    machine_.database.Flush().value();
+    return before;
+  }
+
+  void ExpectKeyToLiveForADayAt(const Moment& moment) {
+    for (const Content& expected : {Content{{"key", "value"}}, Content{}}) {
+      TestArchive other = machine_.Beside();
+      RestoreFromArchive(other.environment(), other.CurrentSetup(), kTestDirectory,
+                         {.moment = ExactMoment::Of(moment)}, RestoredTables::kDownloaded)
+          .value();
+      other.OpenWithoutArchive().value();
+      EXPECT_EQ(ContentOf(other.database).value(), expected);
+      other.Close().value();
+      machine_.scheduler->manual_clock().Advance(24h);
+    }
+  }
+
   TestArchive machine_;
 };
 
@@ -60,6 +81,26 @@ TEST_F(ArchivedExpiry, ARestoredDirectoryThatCatchesUpTakesTheWritersTime) {
   machine_.Close().value();
   standby.Open().value();
   EXPECT_EQ(ContentOf(standby.database).value(), (Content{{"key", "value"}, {"later", "value"}}));
+}
+
+TEST_F(ArchivedExpiry, APastMomentFollowsALaterCorrection) {
+  const Moment before = DeleteKey();
+  machine_.scheduler->SetWallClockError(0h);
+  machine_.Close().value();
+  machine_.scheduler->manual_clock().Reboot();
+  ExpectKeyToLiveForADayAt(before);
+}
+
+TEST_F(ArchivedExpiry, APastMomentIgnoresAFalseDowntimeThatWasConfirmedLater) {
+  const Moment before = DeleteKey();
+  machine_.Close().value();
+  machine_.scheduler->SetWallClockError(0h);
+  machine_.scheduler->manual_clock().Reboot();
+  machine_.Open().value();
+  machine_.database.CompactRange().value();
+  machine_.scheduler->SetWallClockError(-8760h);
+  machine_.Close().value();
+  ExpectKeyToLiveForADayAt(before);
 }
 
 }  // namespace firn::archive_testing::expiry
