@@ -23,6 +23,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
+#include "cli/common/prefix_end.h"
 #include "cli/common/progress_ticker.h"
 #include "cli/store/directory_command.h"
 #include "cli/store/directory_opener.h"
@@ -303,6 +304,19 @@ Result<UnixTime> FindJumpSince(const FoundMoment& moment, const UndoCluster& clu
   return later ? later->offset - past.wall_offset() : UnixTime{0};
 }
 
+// An undo of only etcd's keys may be unable to reach the port of firn.v1.
+Result<bool> NeedsFirnApi(const UndoRequest& request, const StoreView& past) {
+  if (request.api == "etcd" || !request.options.keyspace.name.empty()) {
+    return request.api != "etcd";
+  }
+  const std::string& prefix = request.options.prefix;
+  const std::string end = PrefixEnd(prefix);
+  const SpanCursor rows = past.Scan(
+      Span::Range(0, prefix, end.empty() ? std::nullopt : std::optional<std::string_view>(end)));
+  FIRN_TRY(rows.status());
+  return rows.valid();
+}
+
 Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
   FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
@@ -311,7 +325,8 @@ Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
                   WithProgress("reading the archive", [&] { return OpenPastStore(moment); }));
   // Hides the keys that have expired since. To write one would delete the key's present value.
   UnixTime now = MonotonicClock().UnixNow();
-  if (request.api != "etcd") {
+  FIRN_TRY_ASSIGN(const bool needs_firn_api, NeedsFirnApi(request, StoreView(store)));
+  if (needs_firn_api) {
     FIRN_TRY_ASSIGN(now, NewFirnStore(*context.client, context.options)->Now());
   }
   FIRN_TRY_ASSIGN(const UnixTime jump, FindJumpSince(moment, cluster, request));
