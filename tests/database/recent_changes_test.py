@@ -67,7 +67,8 @@ def test_a_read_carries_the_changes_up_to_its_point(members):
             assert read.changes.cluster_id == read.point.cluster_id
             assert abs(read.point.time_ms - read.clock_min_ms) < HOUR_MS
             assert read.clock_min_ms <= read.clock_max_ms
-    assert not db.read().clock_max_ms
+    assert not db.call("Read", queries=[{"span": key(b"other")}]).clock_max_ms
+    assert db.read().clock_max_ms  # Without queries, a read asks for the time.
 
 
 def test_a_read_that_meets_an_expired_key_still_has_its_changes(db):

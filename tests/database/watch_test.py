@@ -143,7 +143,7 @@ def test_an_expired_token_ends_a_stream_unless_its_handle_can_log_in(tmp_path: p
                 ending = watch(other)
                 user["k"] = "1"
                 assert values(lasting, 1) == values(ending, 1) == [b"1"]
-                machine.shift_clock(1800)  # The stream itself keeps its token from going idle.
+                machine.skip(1800)
                 with pytest.raises(firn.InvalidArgument, match="token"):
                     next(ending)
             user["k"] = "2"
