@@ -155,9 +155,9 @@ void Workers::EndTurn() {
   }
   joined_.clear();
   Group& group = *groups_[static_cast<std::size_t>(JobKind::kWrite)];
-  for (auto& [engine, jobs] : by_engine) {
+  for (auto& [engine, own] : by_engine) {
     group.threads.Submit(group.jobs, SIZE_MAX,
-                         [jobs = std::move(jobs)]() mutable { Job::RunTogether(jobs); });
+                         [jobs = std::move(own)]() mutable { Job::RunTogether(jobs); });
   }
 }
 
